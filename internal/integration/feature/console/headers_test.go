@@ -94,6 +94,10 @@ func TestHistoryFindsARequestId(t *testing.T) {
 		w.command("history " + request).has(want...).has("found by their header request-id").
 			lacks(slices.Collect(maps.Values(other))...)
 
+		// Tenants may have equal keys, so each entry names its own.
+		p.section("history").has("tenant 1042")
+		w.command("history " + request).has("tenant=1042")
+
 		// A key's history does not gain the work of a tenant with the same id.
 		order, err := w.Enqueue(w.Context(), sample.Order{Type: sample.Placed, Key: "1042"})
 		w.must(err)

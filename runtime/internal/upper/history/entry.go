@@ -28,6 +28,8 @@ type Entry struct {
 	CauseType string     `json:"cause_type,omitzero"` // empty if the cause was not found
 	Trace     string     `json:"trace_id,omitzero"`
 	Consumers []Delivery `json:"consumers,omitzero"`
+	// Headers has the propagated headers, which tell tenants with equal keys apart.
+	Headers map[string]string `json:"headers,omitempty"`
 	// Argument names the argument that equals the key, if the job was found only by that argument.
 	// The argument has the name of a key's field.
 	Argument string `json:"matched_argument,omitzero"`
@@ -85,10 +87,14 @@ func (s *search) entry(e Entry) *Entry {
 }
 
 func (s *search) eventEntry(m *outbox.Message) *Entry {
+	var headers map[string]string
+	if s.ownTypes[m.TypeName()] { // another system's headers may hold anything
+		headers = s.propagated.Among(m.Headers)
+	}
 	return s.entry(Entry{
 		Kind: "event", ID: m.ID, Type: m.TypeName(), At: m.CreatedAt.UTC(), Cause: m.CausationID,
 		Trace:    logs.TraceID(m.Headers[outbox.HeaderTraceparent]),
-		Progress: Progress{State: received}, HasKey: m.Key == s.key,
+		Progress: Progress{State: received}, HasKey: m.Key == s.key, Headers: headers,
 	})
 }
 
@@ -162,7 +168,7 @@ func (s *search) addJob(j jobs.Status, t *jobs.Type) *Entry {
 	e := Entry{
 		Kind: "job", ID: j.ID, Type: j.Type, At: j.CreatedAt.UTC(), Cause: j.Cause,
 		Trace: logs.TraceID(j.Traceparent), HasKey: j.Key == s.key,
-		series: series{tableJobs, j.Key}, seq: j.Seq,
+		series: series{tableJobs, j.Key}, seq: j.Seq, Headers: s.propagated.Among(j.Headers),
 		Progress: Progress{
 			State: operation.JobState(j, s.Now), Attempts: j.Attempts,
 			Error: scrub.Shown(j.Error, operation.ArgsOf(t), s.Reveal),

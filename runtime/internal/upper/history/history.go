@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -88,6 +89,9 @@ type search struct {
 	order []*Entry         // the same, in the order of reading
 	err   error            // the first, after which nothing more is read
 
+	propagated operation.Propagated
+	ownTypes   map[string]bool // the types of the events that outboxgen services send
+
 	keyFields  map[string]string  // the field of the key, by type
 	wasMissing map[outbox.ID]bool // the causes that have been looked up
 	named      []*Entry           // the jobs that name the key in an argument
@@ -99,7 +103,17 @@ func (r Reader) newSearch() *search {
 	if !r.All {
 		r.Since = cmp.Or(r.Since, DefaultSince)
 	}
-	return &search{Reader: r, rows: map[rowID]*Entry{}, wasMissing: map[outbox.ID]bool{}}
+	s := &search{
+		Reader: r, rows: map[rowID]*Entry{}, wasMissing: map[outbox.ID]bool{},
+		propagated: operation.PropagatedBy(r.Store), ownTypes: map[string]bool{},
+	}
+
+	if catalogue := contract.Of(r.Store).Catalogue; catalogue != nil {
+		for _, t := range catalogue.DeclaredHandlers().Types {
+			s.ownTypes[t.String()] = !t.External
+		}
+	}
+	return s
 }
 
 // OfKey returns the events, messages and jobs of a key, and everything that they have caused. The
