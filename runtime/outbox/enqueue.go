@@ -42,9 +42,6 @@ type Row struct {
 	IsIDChosen  bool   // by WithID or the catalogue, so the event may correct an earlier one
 }
 
-// Plain reports whether the event has neither a policy nor a delay.
-func (r *Row) Plain() bool { return r.Policy == "" && !r.Due.Delayed() }
-
 // Due specifies when a delayed event is due. Generated code passes it to the database.
 type Due struct {
 	// At is the due time. If it is zero, After is the delay from now.

@@ -17,11 +17,11 @@ var (
 	closures   = regexp.MustCompile(`\.(func|Store\.|change\.).*`)
 	// storeFunction captures the name of a function in one of the runtime's stores.
 	storeFunction = regexp.MustCompile(
-		`/runtime/internal/store/\w+\.(?:(?:Store|Outbox|Inbox|Keys)\.)?(.*)`)
+		`/runtime/internal/store/(?:postgres|mysql|sqlite)\.(?:(?:Store|Outbox|Inbox|Keys)\.)?(.*)`)
 
 	// engineCode matches the functions that differ from one engine or driver to another.
-	engineCode = regexp.MustCompile(`/runtime/(adapter|inbox/pgsession|` +
-		`outbox/storage/(xid|autoinc)|internal/(handlertx|mysqlwatch|replication))[./]`)
+	engineCode = regexp.MustCompile(`/internal/(handlertx|store/(adapter|innodb|migrator|` +
+		`mysqlwatch|overflow|pgsession|pgsql|pgxtx|pgxwait|xid|autoinc|replication))[./]`)
 	// passesOn matches those of them that only lie between a caller and its callback or statement.
 	// They would use up the places in a name.
 	passesOn = regexp.MustCompile(`^innodb\.(exec|Server\.(WithConn|Write|commit))\b|` +

@@ -185,7 +185,7 @@ func (w *world) arguments() map[string]any {
 		"FindNewestExpired.After": firstHandled, "FindNewestExpired.UpTo": lastHandled,
 		"LastCopied": int64(0), "MovedAt": time.Time{},
 		"Mark": true, "FirstRow": "(100,0)", "EndRow": "(101,0)", "Newest": time.Now(),
-		"Skip": int32(0), "Policy": pgtype.Text{},
+		"Skip": int32(0), "ErrorPattern": "", "Policy": pgtype.Text{},
 		"DueAt":   pgtype.Timestamptz{Time: time.Now(), Valid: true},
 		"DelayUs": int64(1000),
 		"Feature": "store:a", "Peek": int64(3e6), "Validated": true, "Placed": false,
