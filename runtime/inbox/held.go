@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -16,7 +16,7 @@ var errAwaitsOperator = errors.New("it is not retried; replay, park or discard i
 
 // failurePolicy returns what becomes of m if the consumer gives up on it.
 func (i *Inbox[Tx]) failurePolicy(m *outbox.Message) Policy {
-	if !waiting.Holds(&i.config) {
+	if !inboxstore.Holds(&i.config) {
 		return i.config.OnFailure
 	}
 	if m.Key == "" || i.isUnordered(m) {
@@ -43,7 +43,7 @@ func (i *Inbox[Tx]) isUnordered(m *outbox.Message) bool {
 // for an operator. The row may be nil. A message that a replay has just applied is not refused,
 // because its claim will find it to be a duplicate.
 func (i *Inbox[Tx]) refuseIfHeld(ctx context.Context, m *outbox.Message, row *DeadMessage) error {
-	if row == nil || !waiting.IsHeld(&i.config, row) || i.isHandled(ctx, m.RecordID()) {
+	if row == nil || !inboxstore.IsHeld(&i.config, row) || i.isHandled(ctx, m.RecordID()) {
 		return nil
 	}
 	return i.failure(m, false, i.markBlocked(m, errAwaitsOperator))

@@ -90,8 +90,8 @@ var stateAdvice = map[string]string{
 		"does, or use inbox park or inbox discard --waiting",
 	"unknown consumer": "waiting for a consumer that this release does not have: deploy a " +
 		"release that does, or use inbox discard --waiting",
-	"queued": "queued behind a failing message: use inbox retry-now --key KEY, inbox park or " +
-		"inbox discard --waiting",
+	"queued": "queued behind a failing or parked message, which inbox show names: resolve " +
+		"that, or use inbox park or inbox discard --waiting",
 	"replaying":  "marked for replay: use inbox park or inbox discard",
 	"blocks key": "blocking its key: use inbox replay, inbox park or inbox discard",
 }

@@ -32,8 +32,10 @@ func (w *world) printStatus(args ...string) page {
 	return w.command("status " + strings.Join(args, " ")).is(operate.ExitOK).lacks("incomplete")
 }
 
-func (w *world) command(line string) page {
-	out, code := servicetest.Try(w, servicetest.OnStore(w.Store), line)
+func (w *world) command(line string) page { return w.commandOn(w.Store, line) }
+
+func (w *world) commandOn(store service.Store, line string) page {
+	out, code := servicetest.Try(w, servicetest.OnStore(store), line)
 	return page{w, code, line, out}
 }
 

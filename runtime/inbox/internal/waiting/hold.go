@@ -48,16 +48,6 @@ const (
 // long delay also keeps replicas of release 0.8, which would retry the message, away from the key.
 const heldDelay = time.Hour
 
-// Holds reports whether a consumer's policy for failures is PolicyHold.
-func Holds(c *inboxstore.Config) bool {
-	return c.OnFailure == inboxstore.PolicyDefault || c.OnFailure == inboxstore.PolicyHold
-}
-
-// IsHeld reports whether d blocks its key, and is handled again only if an operator replays it.
-func IsHeld(c *inboxstore.Config, d *DeadMessage) bool {
-	return Holds(c) && d.Blocking && !d.Waiting()
-}
-
 // ProbeHolds reports whether the store supports holds. Support is never withdrawn, since keys may
 // be held by then.
 func (w *Store[Tx]) ProbeHolds(ctx context.Context) (isSupported bool, err error) {
@@ -207,7 +197,7 @@ func (w *Store[Tx]) advance(
 		return nil, err
 	case len(r.Messages) > 0:
 		h.Head = r.Messages[0].Number
-		if delay > 0 && IsHeld(w.config, &r.Messages[0]) {
+		if delay > 0 && inboxstore.IsHeld(w.config, &r.Messages[0]) {
 			delay = heldDelay
 		}
 	case isReserved: // the handler of a message that the command has parked may still commit

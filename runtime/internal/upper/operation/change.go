@@ -105,10 +105,7 @@ func deadMessages(ctx context.Context, o storage.Operator, s Selection) ([]Row, 
 	return messagesWhere(ctx, o, s, func(inbox.DeadMessage) bool { return true })
 }
 
-var (
-	replayCandidates = unkeyed(deadMessages)
-	retryCandidates  = unkeyed(heldMessages(failing))
-)
+var replayCandidates = unkeyed(deadMessages)
 
 // selectFunc is the type of Change.Select.
 type selectFunc = func(context.Context, storage.Operator, Selection) ([]Row, error)
@@ -124,7 +121,6 @@ func unkeyed(selectRows selectFunc) selectFunc {
 	}
 }
 
-func failing(m inbox.DeadMessage) bool  { return m.Blocking && m.Error != "" }
 func parkable(m inbox.DeadMessage) bool { return m.Blocking || m.Replays > 0 }
 
 // heldMessages selects among both waiting and dead messages, unless the selection names a state.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/store/received"
 	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -15,6 +16,28 @@ import (
 type Retry struct {
 	At       time.Time
 	IsBehind bool // the retry starts with an earlier message of the key
+}
+
+// HoldingConsumers returns the catalogue's consumers that never retry a message after giving up on
+// it, and keep its key waiting for an operator.
+func HoldingConsumers(o storage.Operator) map[string]bool {
+	holding := map[string]bool{}
+	for _, c := range contract.Of(o).Consumers() {
+		if c.Inbox != nil {
+			config := c.Inbox.Config()
+			holding[c.Name] = inboxstore.Holds(&config)
+		}
+	}
+	return holding
+}
+
+// retryCandidates selects the failing messages that their consumers would retry.
+func retryCandidates(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
+	holding := HoldingConsumers(o)
+	isRetried := func(m inbox.DeadMessage) bool {
+		return m.Blocking && m.Error != "" && (m.Waiting() || !holding[m.Consumer])
+	}
+	return unkeyed(heldMessages(isRetried))(ctx, o, s)
 }
 
 // ReadRetry finds the next retry of a message that holds its key, or that waits behind another.
