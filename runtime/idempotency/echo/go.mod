@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/labstack/echo/v4 v4.1.16
-	github.com/outboxgen/outboxgen v0.0.0-20270105093144-b5f98497c2ed
+	github.com/outboxgen/outboxgen v0.0.0-20270105130416-011ffe8506bd
 )
 
 require (

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/observe/prometheus
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20270105093144-b5f98497c2ed
+	github.com/outboxgen/outboxgen v0.0.0-20270105130416-011ffe8506bd
 	github.com/prometheus/client_golang v1.25.0
 )
 

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20270105093144-b5f98497c2ed
+require github.com/outboxgen/outboxgen v0.0.0-20270105130416-011ffe8506bd
 
 require (
 	github.com/google/uuid v1.6.0 // indirect
