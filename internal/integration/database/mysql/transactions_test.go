@@ -142,7 +142,8 @@ func TestLockedDelayedEventHoldsOnlyItsKey(t *testing.T) {
 func TestForgetDoesNotWaitForARunningHandler(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.exec("INSERT INTO inbox (consumer, event_id) VALUES ('c', X'01'), ('c', X'03')")
+	w.exec("INSERT INTO inbox (consumer, event_id, handled_at) " +
+		"VALUES ('c', X'01', 1), ('c', X'03', 1)")
 	_, err := w.begin().Exec("INSERT INTO inbox (consumer, event_id) VALUES ('c', X'02')")
 	w.must(err)
 	r, err := w.store.Forget(t.Context(),
