@@ -45,7 +45,7 @@ func TestOnlyTheFirstClaimOfATransactionSurvivesAnUnknownError(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var claim claimStatement
+		var claim frequentStatement
 		claim.prepared.Store(stmt)
 		_, err = own.claim(t.Context(), &claim, query, []any{"books", []byte{byte(n)}})
 		if !errors.Is(err, want) {
