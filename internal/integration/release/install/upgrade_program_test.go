@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/outboxgen/outboxgen/internal/testutil/builddir"
 )
 
 // The shop example and the scaffolds of the previous release are upgraded as the manual says.
@@ -45,9 +47,8 @@ func TestServersUpgradeKeepsDocumentedProgramsWorking(t *testing.T) {
 // The previous release's code imports packages that are gone, so vendoring must first ignore them.
 func TestServersUpgradeOfAProjectThatVendors(t *testing.T) {
 	t.Parallel()
-	m := shell{dir: t.TempDir()}
+	m := shell{builddir.New(t), []string{"GOWORK=off"}}
 	m.write(t, "go.mod", "module shop.example/shop\n\ngo 1.26\n")
-	m.write(t, "generate.go", "package shop\n\n//go:generate go tool outboxgen generate\n")
 	m.write(t, "outbox.yaml", `outboxgen: 1
 service: shop
 go: {package: events, dir: events}
@@ -61,17 +62,20 @@ consumers:
 	get := func(checkout string) {
 		dir, err := filepath.Abs(checkout)
 		check(t, err)
-		m.run(t, "go", "mod", "edit", "-replace", root+"="+dir)
-		m.run(t, "go", "get", "-tool", root+"/cmd/outboxgen")
+		const tool = root + "/cmd/outboxgen"
+		m.run(t, "go", "mod", "edit",
+			"-require", root+"@v0.0.0", "-replace", root+"="+dir, "-tool", tool)
+		m.run(t, "go", "list", "-mod=mod", "-deps", tool) // adds its requirements, as go get does
 	}
-	get(previousCheckout(t))
-	m.run(t, "go", "generate", "./...")
+	previous := previousCheckout(t)
+	get(previous)
+	m.run(t, generator(t, previous), "generate")
 	m.run(t, "go", "mod", "tidy")
 	m.run(t, "go", "mod", "vendor")
 
 	get(today)
 	m.run(t, "go", "mod", "vendor", "-e")
-	m.run(t, "go", "generate", "./...")
+	m.run(t, "go", "tool", "outboxgen", "generate", "./...")
 	m.run(t, "go", "mod", "tidy")
 	m.run(t, "go", "mod", "vendor")
 	m.run(t, "go", "build", "-mod=vendor", "./...")
