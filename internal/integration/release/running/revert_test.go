@@ -69,7 +69,7 @@ func TestServersGooseRunsEveryMigrationThroughARevertAndItsReturn(t *testing.T) 
 
 	write("outbox.yaml", revertedCatalogue+"relay: {retention: 72h}\n")
 	run(tool, "generate")
-	write("db/00004_notes.sql", "-- +goose Up\nCREATE TABLE notes ();\n")
+	write("db/00005_notes.sql", "-- +goose Up\nCREATE TABLE notes ();\n")
 	deploy("outbox_sent, notes")
 
 	run("git", "checkout", "-b", "revert")
