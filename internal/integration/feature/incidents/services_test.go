@@ -80,8 +80,9 @@ type store struct {
 func newStore(s setup, pool *pgxpool.Pool) *store {
 	st := &store{Store: events.NewStore(pool)}
 	if s.catalogue != "three" {
-		catalogue := pgstore.NewCatalogue(pgstore.Settings{HasConsumers: true}, pgstore.Queries{})
-		st.pool = pgstore.NewPgx(catalogue, pool, len(consumers[s.catalogue]))
+		// Jobs count as one owner of the pool, and need none of the fixture's statements.
+		catalogue := pgstore.NewCatalogue(pgstore.Settings{HasJobs: true}, pgstore.Queries{})
+		st.pool = pgstore.NewPgx(catalogue, pool, len(consumers[s.catalogue])-1)
 	}
 	return st
 }

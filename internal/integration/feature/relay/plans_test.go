@@ -133,7 +133,7 @@ func TestDeadLettersAreFoundAmongMany(t *testing.T) {
 		} {
 			// The parameters in the order of outboxdb.FindEvents.
 			pages := w.pages(outboxdb.PlanWrite, find, 1000, "dead", f.Ids,
-				f.AfterAt, f.AfterSeq, time.Time{}, far, "", f.Type, 0, "", f.Key, "", 10)
+				f.AfterAt, f.AfterSeq, time.Time{}, far, "", "", f.Type, 0, "", f.Key, "", 10)
 			if pages > 50 {
 				t.Errorf("%s: 10 of 20000 dead letters touch %d pages, want 50 at most",
 					name, pages)
