@@ -20,7 +20,8 @@ func (s *Store) claimKey(ctx context.Context, p keyParams) error {
 	run := func(tx *sql.Tx) error {
 		db := s.queriesOn(tx)
 		n, err := db.TryLock(ctx, outboxdb.TryLockParams{LockName: fmt.Sprintf("key %x", p.ID)})
-		if locked = n == 1; !locked {
+		locked = n == 1
+		if !locked {
 			return s.failed("lock the key", err)
 		}
 		key := s.keyQueries(ctx, db, p)

@@ -101,7 +101,8 @@ func (db *queries) MoveJobs(ctx context.Context, q outboxdb.MoveJobsParams) (_ [
 	q.Seqs, err = db.LockJobs(ctx, outboxdb.LockJobsParams{
 		Seqs: q.Seqs, Fences: q.Fences, FromState: q.FromState, AnyTime: q.AnyTime,
 	})
-	if q.AnyTime = 1; len(q.Seqs) > 0 {
+	q.AnyTime = 1
+	if len(q.Seqs) > 0 {
 		err = db.Queries.MoveJobs(ctx, q)
 	}
 	if err != nil {

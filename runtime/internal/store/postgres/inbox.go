@@ -78,7 +78,8 @@ func (s Inbox[Tx]) ClaimSet(
 	var duplicates []outbox.ID
 	for _, r := range rows {
 		id := fromID(r.ID)
-		if result.Claims[id] = inboxstore.ClaimFresh; !r.Fresh {
+		result.Claims[id] = inboxstore.ClaimFresh
+		if !r.Fresh {
 			result.Claims[id], duplicates = inboxstore.ClaimDuplicate, append(duplicates, id)
 		}
 	}
@@ -123,7 +124,8 @@ func (s *Store) forget(
 		return result, err
 	}
 	found := rows[0]
-	if result.Examined = int(found.Events); found.More {
+	result.Examined = int(found.Events)
+	if found.More {
 		result.Next, result.Random = next, adapter.RandomPage(found.Pages)
 	}
 	if found.Expired == 0 {

@@ -159,7 +159,8 @@ func (p *sqlPool) lockKey(
 		return err
 	}
 	var fresh int64
-	if c.Locked = lock.Locked; c.Locked && strict {
+	c.Locked = lock.Locked
+	if c.Locked && strict {
 		err = pgsql.Tentatively(ctx, c.Tx,
 			func() (err error) { fresh, err = db.ProbeKey(ctx, params.ID); return err })
 	}
