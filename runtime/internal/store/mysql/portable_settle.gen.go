@@ -188,7 +188,8 @@ func idColumn(id outbox.ID) []byte {
 
 // eventColumns returns the seqs and ids of events. If an id is unknown, it returns no ids.
 func eventColumns(at []storage.Position) (seqs []int64, ids []outbox.ID) {
-	if ids, seqs = adapter.Selection(nil, at); slices.Contains(ids, outbox.ID{}) {
+	ids, seqs = adapter.Selection(nil, at)
+	if slices.Contains(ids, outbox.ID{}) {
 		return seqs, nil
 	}
 	return seqs, ids

@@ -249,7 +249,8 @@ func (s *Outbox[Tx]) Inspect(
 	now, err := s.db.ReadClock(ctx)
 	result := storage.InspectResult{Now: fromTime(now)}
 	if err == nil && p.Diagnose {
-		if result.Problems = s.readProblems(ctx); len(result.Problems) > 0 {
+		result.Problems = s.readProblems(ctx)
+		if len(result.Problems) > 0 {
 			return result, ctx.Err()
 		}
 		result.Problems, err = s.diagnose(ctx)
