@@ -68,5 +68,5 @@ func New(c *mysql.Catalogue, pool *sql.DB, consumers int) *Outbox[*sql.Tx] {
 	return mysql.New(c, pool, consumers)
 }
 
-// Detached returns a store without a pool, for the enqueue methods of a handler's transaction.
+// Detached returns a store without a pool, which a zero generated Store uses.
 func Detached(c *mysql.Catalogue) *Outbox[*sql.Tx] { return mysql.Detached(c) }

@@ -83,7 +83,7 @@ func New(c *postgres.Catalogue, pool *sql.DB, consumers int) *Outbox[*sql.Tx] {
 	return postgres.NewSQL(c, pool, consumers)
 }
 
-// DetachedPgx returns a store without a pool, for the enqueue methods of a handler's transaction.
+// DetachedPgx returns a store without a pool, which a zero generated Store uses.
 func DetachedPgx(c *postgres.Catalogue) *Outbox[pgx.Tx] { return postgres.DetachedPgx(c) }
 
 // Detached is like DetachedPgx, for database/sql.

@@ -65,5 +65,5 @@ func AddErasable(c *sqlite.Catalogue, e Erasable) { sqlite.AddErasable(c, e) }
 // New returns a store that uses pool.
 func New(c *sqlite.Catalogue, pool *sql.DB) *Outbox[*sql.Tx] { return sqlite.New(c, pool) }
 
-// Detached returns a store without a pool, for the enqueue methods of a handler's transaction.
+// Detached returns a store without a pool, which a zero generated Store uses.
 func Detached(c *sqlite.Catalogue) *Outbox[*sql.Tx] { return sqlite.Detached(c) }
