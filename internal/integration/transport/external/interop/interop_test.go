@@ -95,13 +95,25 @@ func (c cluster) startShop(t *testing.T, n int) (*pgxpool.Pool, wired.Subscriber
 	return pool, inventory
 }
 
+// exportSchema returns the path of the shop's JSON Schema. The command has no deadline, because it
+// may first have to compile the generator, which takes minutes on a busy machine.
+func exportSchema(t *testing.T) string {
+	cmd := exec.CommandContext(t.Context(),
+		"go", "tool", "outboxgen", "export", "jsonschema", example+"outbox.yaml")
+	cmd.Stderr = t.Output()
+	schema, err := cmd.Output()
+	check(t, err)
+
+	path := filepath.Join(t.TempDir(), "schema.json")
+	check(t, os.WriteFile(path, schema, 0o600))
+	return path
+}
+
 func (c cluster) testPython(t *testing.T) {
 	t.Parallel()
 	const n = 20
+	schema := exportSchema(t)
 	pool, inventory := c.startShop(t, n)
-	schema := filepath.Join(t.TempDir(), "schema.json")
-	exported := run(t, "", "go", "tool", "outboxgen", "export", "jsonschema", example+"outbox.yaml")
-	check(t, os.WriteFile(schema, []byte(exported), 0o600))
 	out := run(t, "", bin+"python", gifts, c.Addresses()[0], schema, fmt.Sprint(2*n))
 
 	// Python sent each gift order and the relay its reservation, with the same key.
