@@ -73,7 +73,7 @@ var commands = []command{
 		jobFlags(jobChangeFlags, delayedJobsFlag), withJobs(jobCall.change), onChosen},
 	{"jobs replay", "[ID…]", "run dead jobs again",
 		jobFlags(jobChangeFlags, cancelledJobsFlag), withJobs(jobCall.change), onChosen},
-	{"jobs discard", "[ID…]", "delete dead jobs",
+	{"jobs discard", "[ID…]", "delete dead or cancelled jobs",
 		jobFlags(jobChangeFlags), withJobs(jobCall.change), onChosen},
 	{"jobs pause", "NAME…", "pause queues or schedules",
 		jobFlags(jobPauseFlags), withJobs(jobCall.setPaused), quickOnAll},
