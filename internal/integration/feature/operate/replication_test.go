@@ -13,20 +13,48 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 )
 
-func TestSemiSynchronousReplicationIsChecked(t *testing.T) {
-	t.Parallel()
-	server := mysqlenv.Private(t, mysqlenv.Config{Binlog: true, Durable: true})
-	s := shopOnMySQL(migratedOn(t, server).Open(t))
-	setting, waitsWithoutReplica := "SET GLOBAL rpl_semi_sync_master_", "wait_no_slave"
+// semiSyncOn returns a function that assigns to a setting of semi-synchronous replication, whose
+// name it takes without the prefix.
+func semiSyncOn(t *testing.T, server *mysqlenv.Server) (set func(assignment string)) {
+	prefix := "SET GLOBAL rpl_semi_sync_master_"
 	if server.Flavour == mysqlenv.MySQL {
-		setting, waitsWithoutReplica = "SET GLOBAL rpl_semi_sync_source_", "wait_no_replica"
+		prefix = "SET GLOBAL rpl_semi_sync_source_"
 		_, err := server.Admin.Exec(
 			"INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so'")
 		must(t, err)
 	}
-	set := func(assignment string) {
-		_, err := server.Admin.Exec(setting + assignment)
+	return func(assignment string) {
+		_, err := server.Admin.Exec(prefix + assignment)
 		must(t, err)
+	}
+}
+
+func TestNoCommitWaitsWithoutABinaryLog(t *testing.T) {
+	t.Parallel()
+	server := mysqlenv.Private(t, mysqlenv.Config{Durable: true})
+	s := shopOnMySQL(migratedOn(t, server).Open(t))
+	set := semiSyncOn(t, server)
+	set("wait_point = AFTER_SYNC")
+	set("timeout = 3600000")
+	set("enabled = ON")
+
+	_, err := s.place(t.Context())
+	must(t, err)
+	for _, line := range []string{"status", "verify"} {
+		output, _ := servicetest.Try(t, s.operator(), line)
+		if strings.Contains(output, "standby") || strings.Contains(output, "asynchronous") {
+			t.Errorf("%s reports a problem of replication:\n%s", line, output)
+		}
+	}
+}
+
+func TestSemiSynchronousReplicationIsChecked(t *testing.T) {
+	t.Parallel()
+	server := mysqlenv.Private(t, mysqlenv.Config{Binlog: true, Durable: true})
+	s := shopOnMySQL(migratedOn(t, server).Open(t))
+	set, waitsWithoutReplica := semiSyncOn(t, server), "wait_no_slave"
+	if server.Flavour == mysqlenv.MySQL {
+		waitsWithoutReplica = "wait_no_replica"
 	}
 	wantOutput := func(line, text string, want bool) {
 		t.Helper()
