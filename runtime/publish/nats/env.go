@@ -5,11 +5,11 @@ import (
 	"log/slog"
 	"math"
 	"strings"
-	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
@@ -23,11 +23,10 @@ func TransportFromEnv(config TransportConfig, options ...nats.Option) *Transport
 	config.MaxStreamBytes = cmp.Or(int64(env.Count(streamBytesVariable, math.MaxInt)),
 		config.MaxStreamBytes)
 	if text := env.String(maxAgeVariable); text != "" {
-		age, err := time.ParseDuration(text)
-		if err != nil || age <= 0 {
-			env.Errorf("%s is not a duration such as 168h", maxAgeVariable)
+		var err error
+		if config.MaxAge, err = broker.ParseAge(text); err != nil {
+			env.Errorf("%s: %w", maxAgeVariable, err)
 		}
-		config.MaxAge = age
 	}
 	config.Replicas = cmp.Or(env.Count("OUTBOXGEN_NATS_REPLICAS", 5), config.Replicas)
 	config.Partitions = cmp.Or(env.Count("OUTBOXGEN_NATS_PARTITIONS", maxPartitions),

@@ -80,7 +80,7 @@ func TestStreamsGetASizeIfTheAccountRequiresOne(t *testing.T) {
 	js := administer(t, hosted(t, func(o *server.Options) { check(t, o.ProcessConfigFile(file)) }))
 	t.Setenv("OUTBOXGEN_NATS_USERNAME", "admin")
 	t.Setenv("OUTBOXGEN_NATS_PASSWORD", "hunter2")
-	t.Setenv("OUTBOXGEN_NATS_MAX_AGE", "24h")
+	t.Setenv("OUTBOXGEN_NATS_MAX_AGE", "1d")
 	s := transporttest.New(t, fromEnv(), "orders")
 	check(t, s.Ensure())
 	s.ExpectProblems()
