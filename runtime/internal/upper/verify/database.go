@@ -150,8 +150,8 @@ func (c Checker) Publishing(ctx context.Context) {
 			c.Warn("publishing",
 				fmt.Sprintf("topic %s accepts no events: %s", t.Name, s.Unreachable[i].Error))
 		} else if t.Refused > 0 || t.NeedsRelease != "" {
-			c.Warn("publishing",
-				fmt.Sprintf("topic %s has refused events; events list gives the reason", t.Name))
+			c.Warn("publishing", fmt.Sprintf("topic %s has events that could not be "+
+				"published; events list gives the reason", t.Name))
 		}
 	}
 }
