@@ -50,7 +50,9 @@ type Backlog struct {
 	Ready, Delayed, Retrying, Blocked, Running, Dead, Cancelled int
 
 	Due    int           // the ready jobs, and the retrying ones whose backoff has ended
-	Oldest time.Duration // longest wait of a due job
+	Oldest time.Duration // longest wait of a due job, even if it is blocked
+	// OldestUnblocked is the longest wait of a due job that needs only a worker.
+	OldestUnblocked time.Duration
 }
 
 // ByState returns the counts by the names that the commands and the metrics give their states.

@@ -55,6 +55,32 @@ func TestBacklogsHideNoProblem(t *testing.T) {
 	}
 }
 
+func TestStatusBlamesWorkersOnlyForJobsThatTheyCouldRun(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "postgresql")
+	add := func(kind, key, state, age string) {
+		w.exec(`INSERT INTO job (id, version, queue, type, payload, key, state, available_at)
+			VALUES (gen_random_uuid(), 1, 'chores', '` + kind + `', '', '` + key + `', '` + state +
+			`', now() - interval '` + age + `')`)
+	}
+	awaitReason := func(reason string) {
+		eventually.True(t, reason, func() bool {
+			w.exec("UPDATE job SET available_at = now() WHERE key = 'fresh'")
+			status := servicetest.Command(t, servicetest.OnStore(w.store), "status")
+			return strings.Contains(status, "jobs have waited for up to "+reason)
+		})
+	}
+	w.start(jobs.Config{}, w.chores(nil)) // which knows neither type
+
+	add("old", "held", "ready", "-1 day") // a delayed job holds its key
+	add("old", "held", "blocked", "5 hours")
+	add("old", "fresh", "ready", "0")
+	awaitReason("5h behind earlier jobs of their keys; the first is behind")
+
+	add("older", "neglected", "ready", "3 hours")
+	awaitReason("3h for a free worker")
+}
+
 func TestRunnerReportsAnIncompleteCount(t *testing.T) {
 	t.Parallel()
 	w, m := newWorld(t, "sqlite"), &measurements{}

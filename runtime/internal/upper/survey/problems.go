@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -251,22 +252,25 @@ func (q Queue) problems() (all []Problem) {
 		due = "&state=retrying"
 	}
 
-	switch wait := "jobs have waited for up to " + operation.Age(q.Oldest); {
+	wait := func(d time.Duration) string { return "jobs have waited for up to " + operation.Age(d) }
+	switch {
 	case q.Paused:
 		add("it is paused", "jobs resume", "")
 	case q.Seen.Absent() && q.Ready+q.Running+q.Blocked+q.Failing.Count > 0:
 		add("no worker runs it; last seen: "+q.Seen.String(), "work", "")
-	case q.Oldest > waitTimeout && q.Due == 0:
-		add(wait+" behind earlier jobs of their keys", "jobs list --queue", "&state=blocked")
+	case q.OldestUnblocked > waitTimeout && q.suspects != nil:
+		add(wait(q.OldestUnblocked)+", perhaps because of crashes", "jobs list --queue", due)
+	case q.OldestUnblocked > waitTimeout:
+		add(wait(q.OldestUnblocked)+" for a free worker that knows their type",
+			"jobs list --queue", due)
+		all[0].isStall = true
+	case q.Oldest > waitTimeout:
+		add(wait(q.Oldest)+" behind earlier jobs of their keys",
+			"jobs list --queue", "&state=blocked")
 		if b := q.Blocker; b.Exists() {
 			all[0].Reason += fmt.Sprintf("; the first is behind the %s job %s", b.State, b.ID)
 			all[0].Blocker = b.ID
 		}
-	case q.Oldest > waitTimeout && q.suspects != nil:
-		add(wait+", perhaps because of crashes", "jobs list --queue", due)
-	case q.Oldest > waitTimeout:
-		add(wait+" for a free worker that knows their type", "jobs list --queue", due)
-		all[0].isStall = true
 	}
 	markGeneral(all)
 	all = append(q.crashProblems(), all...)

@@ -157,6 +157,7 @@ func queuesOf(types []*jobs.Type, backlog []jobstore.Backlog) map[string]Queue {
 		q.Running, q.Dead, q.Cancelled = q.Running+b.Running, q.Dead+b.Dead, q.Cancelled+b.Cancelled
 		q.Retrying, q.Due = q.Retrying+b.Retrying, q.Due+b.Due
 		q.Oldest = max(q.Oldest, b.Oldest)
+		q.OldestUnblocked = max(q.OldestUnblocked, b.OldestUnblocked)
 		queues[b.Queue] = q
 	}
 	return queues
