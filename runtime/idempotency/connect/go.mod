@@ -5,7 +5,7 @@ go 1.26.0
 require (
 	connectrpc.com/connect v1.19.0
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20270105173727-1d1bce17e97d
+	github.com/outboxgen/outboxgen v0.0.0-20270105192713-fcca1e1ecc41
 )
 
 require (

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20270105173727-1d1bce17e97d
+require github.com/outboxgen/outboxgen v0.0.0-20270105192713-fcca1e1ecc41
 
 require (
 	github.com/google/uuid v1.6.0 // indirect
