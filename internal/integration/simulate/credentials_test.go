@@ -101,7 +101,8 @@ func TestVerifyWarnsOfATopicThatRefusesTheRelaysEvents(t *testing.T) {
 		w.Command(operate.ExitOK, "verify").Lacks("WARNING publishing")
 		store.Event()
 		simulate.Pass(time.Minute)
-		w.Command(operate.ExitOK, "verify").Has("WARNING publishing: topic charges has refused")
+		w.Command(operate.ExitOK, "verify").
+			Has("WARNING publishing: topic charges has events that could not be published")
 		for range 5 {
 			store.Event()
 		}
