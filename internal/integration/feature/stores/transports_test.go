@@ -152,12 +152,21 @@ func TestKafkaPassesALongBacklogOfOneKey(t *testing.T) {
 	}, "schemas")
 }
 
+// awaitPublished waits for an empty outbox. Like awaitCalls, it fails only if progress stops,
+// because the events of one key are published singly, which takes long on a busy machine.
 func (w *world) awaitPublished(store service.Store) {
 	w.Helper()
-	eventually.True(w, "an empty outbox", func() bool {
-		b, err := store.CountBacklog(w.Context(), storage.CountBacklogParams{Limit: 1})
-		return err == nil && b.Pending == 0
-	})
+	const limit = 10_000
+	for pending := limit; pending > 0; {
+		eventually.True(w, fmt.Sprint("fewer than ", pending, " pending events"), func() bool {
+			b, err := store.CountBacklog(w.Context(), storage.CountBacklogParams{Limit: limit})
+			if err != nil || b.Pending >= pending {
+				return false
+			}
+			pending = b.Pending
+			return true
+		})
+	}
 }
 
 func byTenant(_ context.Context, m *outbox.Message) (string, error) {
