@@ -32,6 +32,7 @@ func TestTenants(t *testing.T) {
 	runTable(t, []row{
 		{"EqualInvoicesAreEachHandledOnce", equalInvoices, "consumer", ""},
 		{"EqualUniqueJobsEachRunOnce", equalUniqueJobs, "job", ""},
+		{"BacklogOfDuplicatesRunsOncePerTenant", backlogOfDuplicates, "job", "postgresql"},
 		{"MixedReplicasDoubleNoWork", mixedScopes, "job", ""},
 		{"EnqueueWithoutATenantFailsClearly", missingTenant, "job", ""},
 		{"ScheduledJobNeedsNoTenant", scheduledWithoutTenant, "job", ""},
@@ -202,6 +203,28 @@ func equalUniqueJobs(w *world) {
 		}
 		w.want("runs while "+while, w.runReminders(r, "tenant"), "north south")
 	}
+}
+
+// backlogOfDuplicates has so many duplicates that a runner needs several rounds to merge them.
+func backlogOfDuplicates(w *world) {
+	const tenants = 600
+	r := newReminder(byTenant)
+	r.kind.Unique = "pending"
+	for range 2 {
+		w.as("", func(t tx) error {
+			for n := range tenants {
+				ctx := outbox.ContextWithHeader(t, "tenant", fmt.Sprint(n))
+				if _, err := jobs.Enqueue(ctx, w.jobs, t.raw, r); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+
+	runs := strings.Fields(w.runReminders(r, "tenant"))
+	w.want("runs", len(runs), tenants)
+	w.want("tenants with a run", len(slices.Compact(runs)), tenants)
 }
 
 // mixedScopes follows the guide's steps. Replicas with "scope: none" run beside replicas that have
