@@ -8,7 +8,7 @@ require (
 	github.com/moby/moby/api v1.56.1
 	github.com/nats-io/nats-server/v2 v2.15.2
 	github.com/nats-io/nats.go v1.53.1
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270105192713-fcca1e1ecc41
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270105222639-da8fcdcc91c5
 	github.com/testcontainers/testcontainers-go v0.45.0
 	github.com/twmb/franz-go v1.22.3
 	github.com/twmb/franz-go/pkg/kadm v1.18.0

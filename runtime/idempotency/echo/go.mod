@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/labstack/echo/v4 v4.1.16
-	github.com/outboxgen/outboxgen v0.0.0-20270105192713-fcca1e1ecc41
+	github.com/outboxgen/outboxgen v0.0.0-20270105222639-da8fcdcc91c5
 )
 
 require (

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/observe/prometheus
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20270105192713-fcca1e1ecc41
+	github.com/outboxgen/outboxgen v0.0.0-20270105222639-da8fcdcc91c5
 	github.com/prometheus/client_golang v1.25.0
 )
 

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270105192713-fcca1e1ecc41
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270105222639-da8fcdcc91c5
 )
 
 require (

@@ -6,7 +6,7 @@ require (
 	cloud.google.com/go/iam v1.5.3
 	cloud.google.com/go/pubsub/v2 v2.5.1
 	github.com/googleapis/gax-go/v2 v2.18.0
-	github.com/outboxgen/outboxgen v0.0.0-20270105192713-fcca1e1ecc41
+	github.com/outboxgen/outboxgen v0.0.0-20270105222639-da8fcdcc91c5
 	google.golang.org/api v0.272.0
 	google.golang.org/grpc v1.79.3
 	google.golang.org/protobuf v1.36.11

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20270105192713-fcca1e1ecc41
+require github.com/outboxgen/outboxgen v0.0.0-20270105222639-da8fcdcc91c5
 
 require (
 	github.com/google/uuid v1.6.0 // indirect

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/redis
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20270105192713-fcca1e1ecc41
+	github.com/outboxgen/outboxgen v0.0.0-20270105222639-da8fcdcc91c5
 	github.com/redis/go-redis/v9 v9.12.1
 	github.com/vmihailenco/msgpack/v5 v5.4.1
 )

@@ -7,7 +7,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/sns v1.50.2
 	github.com/aws/aws-sdk-go-v2/service/sqs v1.55.2
 	github.com/aws/smithy-go v1.31.2
-	github.com/outboxgen/outboxgen v0.0.0-20270105192713-fcca1e1ecc41
+	github.com/outboxgen/outboxgen v0.0.0-20270105222639-da8fcdcc91c5
 )
 
 require (
