@@ -51,8 +51,13 @@ type injector struct {
 	targets   []string // the calls to fail, in this order and once each
 	records   bool     // whether to record the calls after the last target
 	fillsDisk bool     // the calls fail as they would with a full disk
+	// exceptions adds to silentCalls the calls whose failure needs no report.
+	exceptions []silentCall
+
 	// isReported is set once a failure has appeared in a log, an error or a command's output.
 	isReported atomic.Bool
+	// struckWhileStopping is set if the last call failed while a process was stopping in real time.
+	struckWhileStopping atomic.Bool
 
 	mu     sync.Mutex
 	struck []string // for each call that has failed, the runtime's functions on its stack

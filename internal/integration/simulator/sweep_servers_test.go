@@ -134,16 +134,16 @@ func (s *serverSweep) sweep(t *testing.T, tl *telling, call string) {
 
 // fail runs a story in which some calls fail, and returns the calls that followed.
 //
-// Timing decides whether a run makes a call, so a run that did not is repeated. It also decides
-// whether a refusal is reported, because a process that is stopping keeps quiet. It is therefore an
-// error only if several runs in a row make the call and none reports it. That leaves out the calls
-// that are made by chance, so that a missing entry in silentOnServers does not fail a rare sweep.
+// Timing decides whether a run makes a call, so a run that did not is repeated. A refusal without a
+// report is an error only if several runs in a row make the call and none reports it. That leaves
+// out the calls that are made by chance, so that a missing entry in silentOnServers does not fail a
+// rare sweep.
 func (s *serverSweep) fail(t *testing.T, tl *telling, targets ...string) (following []string) {
 	const maxMisses, maxSilences = 2, 5
 	s.runs.Add(1)
 	misses, silences := 0, 0
 	for misses < maxMisses {
-		in := &injector{targets: targets, records: len(targets) == 1}
+		in := &injector{targets: targets, records: len(targets) == 1, exceptions: silentOnServers}
 		// The subtest has no name, so that -run selects it. It closes the run's connections.
 		if !t.Run("", func(t *testing.T) { s.tell(t, tl, in) }) {
 			return nil
@@ -152,7 +152,7 @@ func (s *serverSweep) fail(t *testing.T, tl *telling, targets ...string) (follow
 		switch {
 		case len(in.failures()) < len(targets):
 			misses++
-		case !strings.HasSuffix(targets[0], refused) || !in.isSilent(silentOnServers):
+		case !strings.HasSuffix(targets[0], refused) || !in.isSilent():
 			s.hits.Add(1)
 			return in.recorded()
 		case misses > 0:

@@ -62,34 +62,51 @@ var silentCalls = []silentCall{
 func (w *trial) checkReported() {
 	synctest.Wait()
 	in := w.injector
-	if in.isSilent(nil) && regularCalls[in.targets[0]] {
+	if in.isSilent() && regularCalls[in.targets[0]] {
 		w.Errorf("no log or error reports the failure; if that is safe, say why in "+
 			"silentCalls: %s %s", in.targets[0], in.failures()[0])
 	}
 }
 
-// isSilent reports whether a single failure has gone unreported, although neither silentCalls nor
-// the further list gives a reason.
-func (in *injector) isSilent(further []silentCall) bool {
-	if len(in.targets) != 1 || len(in.failures()) != 1 || in.isReported.Load() {
+// isSilent reports whether a single failure has gone unreported without a reason.
+func (in *injector) isSilent() bool {
+	if len(in.targets) != 1 || len(in.failures()) != 1 {
 		return false
 	}
+	if in.isReported.Load() || in.struckWhileStopping.Load() {
+		return false
+	}
+
 	call := in.targets[0] + " " + in.failures()[0]
-	return !slices.ContainsFunc(slices.Concat(silentCalls, further), func(s silentCall) bool {
+	return !slices.ContainsFunc(slices.Concat(silentCalls, in.exceptions), func(s silentCall) bool {
 		return regexp.MustCompile(s.pattern).MatchString(call)
 	})
 }
 
-// allowReport gives a process in real time a moment to report a failure, because it reports none
-// once it is stopping. A run in which that is too short is repeated.
-func (w *trial) allowReport() {
-	in := w.injector
-	if w.simulated || !in.isPastTargets() || !strings.HasSuffix(in.targets[0], refused) {
+// reportPatience is how long a process in real time gets to report a refusal. It is long because a
+// task such as the table maintenance makes all its calls before it reports the one that failed.
+const reportPatience = 30 * time.Second
+
+// stopAfterReport stops a process, whose background tasks then finish their calls but report no
+// failures. In real time, it therefore waits for the report of an earlier refusal, and expects none
+// for a call that fails during the stop.
+func (w *trial) stopAfterReport(stop func()) {
+	if w.simulated {
+		stop()
 		return
 	}
 
-	deadline := time.Now().Add(time.Second)
-	eventually.True(w, "a report", func() bool {
-		return in.isReported.Load() || time.Now().After(deadline)
-	})
+	in := w.injector
+	hasFailed := in.isPastTargets()
+	if hasFailed && strings.HasSuffix(in.targets[0], refused) && in.isSilent() {
+		deadline := time.Now().Add(reportPatience)
+		eventually.True(w, "a report", func() bool {
+			return in.isReported.Load() || time.Now().After(deadline)
+		})
+	}
+
+	stop()
+	if !hasFailed && in.isPastTargets() {
+		in.struckWhileStopping.Store(true)
+	}
 }

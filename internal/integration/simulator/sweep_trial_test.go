@@ -131,10 +131,7 @@ func (w *trial) launch(roles ...string) (*process, *replica) {
 		}
 		return err
 	})
-	r.stop = func() {
-		w.allowReport()
-		stop()
-	}
+	r.stop = func() { w.stopAfterReport(stop) }
 	return p, r
 }
 
