@@ -85,32 +85,12 @@ test-race test-slice test-servers test-releases: TIMEOUT = 40m
 
 .PHONY: test-servers
 test-servers: testdeps-servers $(if $(filter work,$(PACKAGES)),test-race)
-test-servers: ## run every test except those of releases (needs Java 17, Maven, Node.js and Python 3.11)
+test-servers: ## run every test except those of releases (needs Java 25, Maven 3.10, Node.js 26 and Python 3.15)
 	@TAGS=servers $(call except,$(IS_RELEASES)) $(TEST) $(PACKAGES)
 
 .PHONY: test-releases
-test-releases: testdeps-servers test-oldest ## test installation, upgrades from each release, and the oldest dependencies
+test-releases: testdeps-servers ## test installation, and upgrades from each release
 	@TAGS=servers $(TEST) $(RELEASES)
-
-# Without the workspace, each module gets the versions that it requires itself, and internal/fixtures gets the oldest
-# supported pgx. go list -export compiles as go build does, but links nothing.
-.PHONY: test-oldest
-test-oldest: testdeps ## compile each public module with the oldest dependencies that it accepts, and test the oldest pgx
-	@for dir in $(PUBLIC) internal/fixtures; do GOWORK=off go -C $$dir list -export ./... >/dev/null || exit 1; done
-	@cd internal/fixtures && GOWORK=off $(TEST) ./...
-
-# By default, make test-newest runs the suites in which our code meets each library.
-NEWEST := ./examples/orm $(addprefix ./internal/integration/,feature/handlers feature/endpoints \
-	database/postgres/hosted $(addprefix transport/,kafka nats pubsub rabbitmq redis sqs))
-NEWEST_SUITES := ^Test(Handler|Framework|Gin|Echo|ConnectClient|Interceptor|Pools|Services$$|GORM|Ent|LateToken|Transport(Conformance)?$$)
-NEWEST_SUITES := $(NEWEST_SUITES)|^TestServersSQS$$/TransportConformance|^TestServersRabbitMQ$$/./TransportConformance
-NEWEST_SUITES := $(NEWEST_SUITES)|^TestServersTransportConformance
-
-.PHONY: test-newest
-test-newest: TESTFLAGS = -count=1 $(if $(filter work,$(PACKAGES)),-run $(NEWEST_SUITES))
-test-newest: testdeps ## test a temporary copy on the newest drivers, clients and frameworks (PACKAGES=./examples/orm)
-	@scripts/testdeps.sh mysql rabbitmq valkey moto
-	@$(TESTENV) scripts/newest.sh $(patsubst work,$(NEWEST),$(PACKAGES))
 
 # Without SEED, the seed is the current time. A run that fails prints the command that repeats its plan.
 .PHONY: test-faults

@@ -6,23 +6,22 @@ updates:
     groups:
       actions: {patterns: ["*"]}
 
-  # Test modules share one version of each dependency, so one pull request updates them all.
-  # Public modules are not listed: they require the oldest versions that work.
+  # The modules share one version of each dependency, so one pull request updates them all.
   - package-ecosystem: gomod
     directories:
+      - /
       - /bench
       - /examples
-      - /examples/demo
-      - /examples/orm
-      - /internal/fixtures
-      - /internal/integration
+      - /examples/*
+      - /internal/*
       - /internal/integration/brokerenv
+      - /runtime/*
+      - /runtime/*/*
     schedule: {interval: monthly}
     groups:
-      tests: {patterns: ["*"]}
+      libraries: {patterns: ["*"]}
     ignore:
       - dependency-name: github.com/outboxgen/* # scripts/siblings.sh sets these
-      - dependency-name: github.com/jackc/* # the fixtures stay on the oldest supported pgx
 
   - package-ecosystem: gomod
     directory: /tools

@@ -6,7 +6,7 @@
   <version>0</version>
   <packaging>pom</packaging>
   <properties>
-    <kafka.version>4.2.1</kafka.version>
+    <kafka.version>4.4.0</kafka.version>
   </properties>
   <dependencies>
     <dependency>
@@ -29,7 +29,7 @@
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.36</version>
+      <version>1.7.36</version> <!-- must match the slf4j-api of Kafka -->
     </dependency>
   </dependencies>
 </project>

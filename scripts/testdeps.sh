@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs fixed versions of the test servers into .testdeps/, unless they are already there. PostgreSQL comes from
-# conda-forge and needs micromamba, mamba or conda. Apache Kafka needs Maven and Java 17 or later.
+# conda-forge and needs micromamba, mamba or conda. Apache Kafka needs Maven 3.10 and Java 25 or later.
 #
 #   scripts/testdeps.sh pg17             one major version
 #   scripts/testdeps.sh pg14 pg18        several
@@ -11,9 +11,9 @@
 #   scripts/testdeps.sh debezium         the jars of Kafka Connect and Debezium
 #   scripts/testdeps.sh rabbitmq moto    RabbitMQ 4 and the SQS and SNS emulator, from conda-forge
 #   scripts/testdeps.sh valkey           Valkey, which speaks Redis's protocol, from conda-forge
-#   scripts/testdeps.sh schemathesis     the OpenAPI tester; needs Python 3.11 or later with venv
+#   scripts/testdeps.sh schemathesis     the OpenAPI tester; needs Python 3.15 or later with venv
 #   scripts/testdeps.sh interop          the packages for the Python clients; needs the same
-#   scripts/testdeps.sh npm              the AsyncAPI parser, GitHub's webhook schemas and axe-core; needs Node.js 18 or later
+#   scripts/testdeps.sh npm              the AsyncAPI parser, GitHub's webhook schemas and axe-core; needs Node.js 26 or later
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -100,13 +100,13 @@ install_jars() {
 			echo "testdeps.sh: mvn is not on PATH; tests that need the $1 jars cannot run" >&2
 			return
 		fi
-		fail "mvn is not on PATH; install Maven and Java 17 or later"
+		fail "mvn is not on PATH; install Maven 3.10 and Java 25 or later"
 	fi
 	rm -rf -- "$prefix"
 	mkdir -p "$prefix"
 	cp "$pom" "$prefix/pom.xml"
 	mvn --batch-mode --quiet --strict-checksums --file "$prefix/pom.xml" -DoutputDirectory=libs -DincludeScope=runtime \
-		org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies </dev/null ||
+		org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies </dev/null ||
 		fail "Maven cannot fetch $1"
 	mv "$prefix/pom.xml" "$prefix/PACKAGE"
 	echo "testdeps.sh: $1 is installed"
@@ -117,7 +117,7 @@ install_python() {
 	local pins=$root/scripts/$1.txt prefix=$dest/$1 content
 	content="$(cat "$pins") in $prefix"
 	if [ "$(cat "$prefix/PACKAGE" 2>/dev/null || true)" != "$content" ]; then
-		python3 -m venv --clear "$prefix" || fail "install Python 3.11 or later with venv"
+		python3 -m venv --clear "$prefix" || fail "install Python 3.15 or later with venv"
 		"$prefix/bin/pip" install --quiet --no-compile --disable-pip-version-check --requirement "$pins" </dev/null ||
 			fail "pip cannot install $1"
 		echo "$content" >"$prefix/PACKAGE"
@@ -131,7 +131,7 @@ install_npm() {
 	if ! cmp -s "$pins" "$prefix/PACKAGE"; then
 		mkdir -p "$prefix"
 		xargs npm install --prefix "$prefix" --loglevel error --ignore-scripts --no-audit --no-fund <"$pins" ||
-			fail "npm cannot install the packages; it needs Node.js 18 or later"
+			fail "npm cannot install the packages; it needs Node.js 26 or later"
 		cp "$pins" "$prefix/PACKAGE"
 	fi
 	echo "testdeps.sh: the npm packages are installed"

@@ -27,7 +27,7 @@ jobs:
     timeout-minutes: 150
     # .ci/run installs the servers from Debian's packages, as root.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init # reaps the servers that tests kill
     steps:
       - uses: actions/checkout@v6
@@ -39,6 +39,10 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2 # for scripts/testdeps.sh
         with:
           init-shell: none
+      - name: Install the languages of the test clients, which are older in Debian
+        run: |
+          micromamba create --yes --prefix /opt/languages --channel conda-forge python=3.15 openjdk=25 maven nodejs=26
+          echo /opt/languages/bin >>"$GITHUB_PATH"
       - uses: actions/cache@v4
         with:
           path: |
@@ -48,9 +52,6 @@ jobs:
           key: go-${{ matrix.stage }}-${{ hashFiles('**/go.sum') }}
           restore-keys: go-${{ matrix.stage }}-
       - run: .ci/run ${{ matrix.stage }}
-      - name: Test the newest drivers, clients and frameworks
-        if: ${{ !cancelled() && github.event_name == 'schedule' && matrix.stage == 'transports' }}
-        run: make test-newest
 
   # These jobs run as an ordinary user, on machines like those of contributors and users.
   machine:
@@ -59,10 +60,9 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - {name: only Docker, os: ubuntu-latest, go: "1.26", run: OUTBOXGEN_TEST_PROVIDER=docker make test}
-          - {name: macOS, os: macos-latest, go: "1.26", run: make test-short}
-          - {name: oldest Go, os: ubuntu-latest, go: "1.26.0", run: GOWORK=off GOTOOLCHAIN=local go build ./...}
-          - {name: newest Go, os: ubuntu-latest, go: "1.27", run: OUTBOXGEN_TEST_PROVIDER=docker make test}
+          - {name: only Docker, os: ubuntu-latest, go: "1.27", run: OUTBOXGEN_TEST_PROVIDER=docker make test}
+          - {name: macOS, os: macos-latest, go: "1.27", run: make test-short}
+          - {name: oldest Go, os: ubuntu-latest, go: "1.27.0", run: GOWORK=off GOTOOLCHAIN=local go build ./...}
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     steps:

@@ -241,8 +241,8 @@ func runModule(t *testing.T, module fstest.MapFS) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	module["go.mod"] = &fstest.MapFile{Data: []byte("module " + programPath + "\ngo 1.26.0\n")}
-	module["go.work"] = &fstest.MapFile{Data: fmt.Appendf(nil, "go 1.26.0\nuse .\nuse %q\nuse %q\n",
+	module["go.mod"] = &fstest.MapFile{Data: []byte("module " + programPath + "\ngo 1.27.0\n")}
+	module["go.work"] = &fstest.MapFile{Data: fmt.Appendf(nil, "go 1.27.0\nuse .\nuse %q\nuse %q\n",
 		root, filepath.Join(root, "runtime", "registry"))}
 	dir := builddir.New(t)
 	err = errors.Join(os.CopyFS(dir, module), os.CopyFS(dir, os.DirFS("testdata/crossread")))

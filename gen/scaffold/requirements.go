@@ -18,15 +18,16 @@ import (
 
 const (
 	gooseModule  = "github.com/pressly/goose/v3"
-	gooseVersion = "v3.26.0" // the first with a table locker and WithTableName
+	gooseVersion = "v3.30.2" // the version that the scaffolds are tested with
 
 	sqliteModule  = "modernc.org/sqlite"
-	sqliteVersion = "v1.46.2" // the first without SQLite's WAL-reset bug
+	sqliteSafe    = "v1.46.2" // the first without SQLite's WAL-reset bug
+	sqliteVersion = "v1.64.0" // replaces an unsafe version, and is new enough for gooseVersion
 
 	grpcModule   = "google.golang.org/grpc"
-	grpcOfGoose  = "v1.62.1" // what gooseVersion requires
-	grpcOfPubSub = "v1.79.3" // what the module runtime/publish/pubsub requires
-	grpcOfOTLP   = "v1.81.1" // what the module runtime/observe/otel requires
+	grpcOfGoose  = "v1.85.0" // what gooseVersion requires
+	grpcOfPubSub = "v1.86.0" // what the module runtime/publish/pubsub requires
+	grpcOfOTLP   = "v1.86.0" // what the module runtime/observe/otel requires
 
 	pubSubPackage = modules.Root + "/runtime/publish/pubsub"
 	otlpPackage   = modules.Root + "/runtime/observe/otel/otlp"
@@ -78,10 +79,11 @@ func (r requirements) getsGoose() bool {
 	return r.needsVersion(gooseModule, gooseVersion, r.Versions[grpcModule] != "")
 }
 
-// getsSQLite is like getsGoose. A module without SQLite would get the old one that goose requires.
+// getsSQLite is like getsGoose. A module without SQLite would get the one that its goose requires,
+// which can be unsafe.
 func (r requirements) getsSQLite() bool {
 	hasGoose := r.getsGoose() || r.Versions[gooseModule] != ""
-	return r.needsVersion(sqliteModule, sqliteVersion, hasGoose)
+	return r.needsVersion(sqliteModule, sqliteSafe, hasGoose)
 }
 
 // upgrade returns the start of a command line that gets the versions that the program needs, or "".

@@ -14,6 +14,7 @@ func TestNotedVersionsAreThoseThatOurModulesRequire(t *testing.T) {
 		{"runtime/observe/otel", grpcModule, grpcOfOTLP},
 		{"runtime/publish/pubsub", grpcModule, grpcOfPubSub},
 		{"internal/integration", gooseModule, gooseVersion}, // which compiles the scaffolds
+		{"internal/integration", sqliteModule, sqliteVersion},
 	} {
 		data, err := os.ReadFile(filepath.Join("../..", test.dir, "go.mod"))
 		if err != nil {

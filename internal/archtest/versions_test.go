@@ -4,25 +4,19 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"golang.org/x/mod/modfile"
 )
 
-// A second version of a dependency makes the tests compile all its importers again.
-func TestTestModulesShareDependencyVersions(t *testing.T) {
+// The tests run in the workspace, which selects the highest version that any module requires. A
+// module that required a lower one would give its users a version that no test has run on.
+func TestModulesShareDependencyVersions(t *testing.T) {
 	type use struct{ version, dir string }
 	first := map[string]use{}
-	for _, file := range findFiles(t, `^(bench|examples|internal)/.*go\.mod$`) {
+	for _, file := range findFiles(t, `^((bench|examples|internal|runtime)/.*)?go\.mod$`) {
 		dir := path.Dir(file)
-		if dir == "internal/testenv" { // postgrestest requires it
-			continue
-		}
 		for name, version := range requirements(t, dir) {
-			if dir == onOldestPgx && strings.HasPrefix(name, "github.com/jackc/") {
-				continue
-			}
 			if other, ok := first[name]; !ok {
 				first[name] = use{version, dir}
 			} else if other.version != version {
@@ -30,16 +24,6 @@ func TestTestModulesShareDependencyVersions(t *testing.T) {
 					name, version, dir, other.version, other.dir)
 			}
 		}
-	}
-}
-
-// onOldestPgx is the module that compiles and runs generated code on the oldest supported pgx.
-const onOldestPgx = "internal/fixtures"
-
-func TestOldestPgxStaysTested(t *testing.T) {
-	const oldest = "v5.7.6"
-	if got := requirements(t, onOldestPgx)["github.com/jackc/pgx/v5"]; got != oldest {
-		t.Errorf("%s requires pgx %s, want %s", onOldestPgx, got, oldest)
 	}
 }
 

@@ -58,7 +58,7 @@ func (p *protoProject) create(ctx context.Context) error {
 	if err := os.Mkdir(p.dir, 0o700); err != nil {
 		return err
 	}
-	if err := p.write("go.mod", "module shop.example/shop\n\ngo 1.26.0\n"); err != nil {
+	if err := p.write("go.mod", "module shop.example/shop\n\ngo 1.27.0\n"); err != nil {
 		return err
 	}
 	if err := p.write("shop.proto", p.definition()); err != nil {

@@ -78,7 +78,7 @@ func projectOf(n int) fstest.MapFS {
 		"events:\n" + events.String() + "consumers:\n" + consumers.String() +
 		"jobs:\n" + jobs.String()
 	return fstest.MapFS{
-		"go.mod":      {Data: []byte("module shop.example/shop\n\ngo 1.26.0\n")},
+		"go.mod":      {Data: []byte("module shop.example/shop\n\ngo 1.27.0\n")},
 		"outbox.yaml": {Data: []byte(catalogue)},
 	}
 }

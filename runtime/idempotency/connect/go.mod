@@ -1,15 +1,15 @@
 module github.com/outboxgen/outboxgen/runtime/idempotency/connect
 
-go 1.26.0
+go 1.27.0
 
 require (
-	connectrpc.com/connect v1.19.0
+	connectrpc.com/connect v1.21.1
 	github.com/google/uuid v1.6.0
 	github.com/outboxgen/outboxgen v0.0.0-20270105222639-da8fcdcc91c5
 )
 
 require (
-	github.com/adhocore/gronx v1.20.4 // indirect
+	github.com/adhocore/gronx v1.20.17 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 )
 

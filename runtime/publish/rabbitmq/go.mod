@@ -1,12 +1,12 @@
 module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
-go 1.26.0
-
-require github.com/outboxgen/outboxgen v0.0.0-20270105222639-da8fcdcc91c5
+go 1.27.0
 
 require (
-	github.com/google/uuid v1.6.0 // indirect
+	github.com/outboxgen/outboxgen v0.0.0-20270105222639-da8fcdcc91c5
 	github.com/rabbitmq/amqp091-go v1.17.0
 )
+
+require github.com/google/uuid v1.6.0 // indirect
 
 replace github.com/outboxgen/outboxgen => ../../..

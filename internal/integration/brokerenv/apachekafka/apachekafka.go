@@ -30,7 +30,7 @@ const (
 
 // ErrUnavailable means that no source of brokers is installed.
 var ErrUnavailable = errors.New("no Apache Kafka found; " +
-	"install Java 17 and Maven, and run scripts/testdeps.sh kafka debezium")
+	"install Java 25 and Maven, and run scripts/testdeps.sh kafka debezium")
 
 // Config configures a cluster. The zero value accepts any source of brokers.
 type Config struct {

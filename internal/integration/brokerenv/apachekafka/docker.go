@@ -13,7 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testenv/images"
 )
 
-const image = "apache/kafka:4.2.1" // the version in scripts/kafka.pom.xml
+const image = "apache/kafka:4.4.0" // the version in scripts/kafka.pom.xml
 
 // startContainer starts one broker. It uses the same port inside and outside the container, since
 // both clients and the broker itself connect to the advertised address.

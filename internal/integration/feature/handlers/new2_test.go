@@ -1,4 +1,4 @@
-//go:build servers && newest
+//go:build servers
 
 package handlers_test
 
@@ -15,7 +15,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 )
 
-// New2 needs pgx 5.14, so only make test-newest compiles this test.
 func TestHandlersRunOnAPoolFromNew2(t *testing.T) {
 	t.Parallel()
 	d := engines["pgx"].create(t)

@@ -38,7 +38,7 @@ var drivers = map[string]string{
 func userModule(t *testing.T, checkout string) shell {
 	dir := builddir.New(t)
 	m := shell{dir, []string{"GOWORK=" + dir + "/go.work", goFlags("-buildvcs=false")}}
-	m.write(t, "go.mod", "module shop.example/shop\n\ngo 1.26.0\n")
+	m.write(t, "go.mod", "module shop.example/shop\n\ngo 1.27.0\n")
 	m.use(t, checkout)
 	return m
 }

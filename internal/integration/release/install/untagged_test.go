@@ -13,8 +13,8 @@ import (
 )
 
 // Unlike the other tests, this one installs the repository's own commits, not its working tree.
-// Each module is built with the oldest dependencies and siblings that it accepts. If a module needs
-// newer code of a sibling, run scripts/siblings.sh.
+// Each module is built with the versions of its siblings that it requires. If a module needs newer
+// code of a sibling, run scripts/siblings.sh.
 func TestServersModulesInstallFromTheRepositoryAsItIs(t *testing.T) {
 	t.Parallel()
 	top, err := filepath.Abs("../../../..")
