@@ -23,7 +23,7 @@ const hostTimeout = 3 * time.Second
 const pingAfter = time.Second
 
 // maxIdleTime removes the connections to a silent host from a pool of database/sql, whose ping
-// cannot be replaced in pgx 5.7.
+// has no timeout of its own.
 const maxIdleTime = 10 * time.Second
 
 func hasSeveralHosts(c *pgx.ConnConfig) bool {

@@ -9,19 +9,13 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/outboxgen/outboxgen/internal/store/storage"
 )
 
-// This file supports the pools of pgxpool.New2, which pgx has since 5.14. It uses reflection,
-// because it must compile with earlier versions.
-
-// new2Options returns a pool's pgx.ConnectOptions2. The result is invalid for other pools.
-func new2Options(c *pgxpool.Config) reflect.Value {
-	return reflect.Indirect(reflect.ValueOf(c.ConnConfig).Elem().FieldByName("Connect2Options"))
-}
+// This file supports the pools of pgxpool.New2. To copy such a pool, it needs reflection, because
+// pgx keeps the function that connects private.
 
 // fieldOf returns the address of a struct's field, even a private one. It returns nil if the struct
 // has no such field of type T.
@@ -49,20 +43,17 @@ var (
 // connSettings returns the mode of a pool's connections, and whether they have hooks of their own.
 // New2 leaves both out of the ConnConfig.
 func connSettings(c *pgxpool.Config) (mode pgx.QueryExecMode, hasHooks bool) {
-	options := new2Options(c)
-	if !options.IsValid() {
+	options := c.ConnConfig.Connect2Options
+	if options == nil {
 		return c.ConnConfig.DefaultQueryExecMode, c.ConnConfig.AfterConnect != nil
 	}
-	if set := fieldOf[*pgx.QueryExecMode](options, "DefaultQueryExecMode"); set != nil &&
-		*set != nil {
-		mode = **set
+	if options.DefaultQueryExecMode != nil {
+		mode = *options.DefaultQueryExecMode
 	} else if found := modeSetting.FindStringSubmatch(c.ConnString()); found != nil {
 		mode = modesByName[found[1]]
 	}
-	high := fieldOf[func(context.Context, *pgx.Conn) error](options, "AfterConnect")
-	low := fieldOf[pgconn.AfterConnectFunc](options.FieldByName("ConnectOptions2"), "AfterConnect")
-	hasNone := high != nil && *high == nil && low != nil && *low == nil
-	return cmp.Or(mode, pgx.QueryExecModeCacheStatement), !hasNone
+	hasHooks = options.AfterConnect != nil || options.ConnectOptions2.AfterConnect != nil
+	return cmp.Or(mode, pgx.QueryExecModeCacheStatement), hasHooks
 }
 
 type connectFunc = func(context.Context) (*pgx.Conn, error)

@@ -79,7 +79,7 @@ func readResults(results pgx.BatchResults, queries []*pgx.QueuedQuery, others in
 		for range len(queries) - n - 1 + others { // Close would pass results to callbacks
 			_, _ = results.Exec()
 		}
-		_ = closeBatch(results)
+		_ = results.Close()
 		return handlertx.GuardError(err)
 	}
 	return nil
@@ -92,7 +92,7 @@ func (t *tx) flush(ctx context.Context) error {
 	}
 	results, err := t.send(ctx)
 	if err == nil {
-		t.err = closeBatch(results)
+		t.err = results.Close()
 	}
 	return t.err
 }
@@ -128,7 +128,7 @@ func (t *tx) note(err error) error {
 }
 
 // isUnencodable reports whether pgx could not encode the arguments of a batch. It then closes the
-// connection. The error has no type in pgx 5.7.
+// connection. pgx names the step that failed only in the error's text.
 func isUnencodable(err error) bool {
 	return strings.HasPrefix(err.Error(), "error preprocessing batch (build)") ||
 		strings.HasPrefix(err.Error(), "error building query")

@@ -60,7 +60,7 @@ func New(pool *pgxpool.Pool, owners int) *Pool {
 func ExtraPool(ctx context.Context, source *pgxpool.Pool, minConns int32) (*pgxpool.Pool, error) {
 	c := source.Config()
 	c.MaxConns, c.MinConns, c.MinIdleConns = 1, minConns, 0
-	if new2Options(c).IsValid() {
+	if c.ConnConfig.Connect2Options != nil {
 		return copyNew2(ctx, source, c)
 	}
 	return pgxpool.NewWithConfig(ctx, c)

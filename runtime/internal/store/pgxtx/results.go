@@ -74,17 +74,7 @@ func closeJoined(joined pgx.BatchResults) error {
 	if joined == nil {
 		return nil
 	}
-	return closeBatch(joined)
-}
-
-// closeBatch closes results twice after an error. If the last rows failed, the first call of pgx
-// 5.7 leaves the connection busy.
-func closeBatch(results pgx.BatchResults) error {
-	err := results.Close()
-	if err != nil {
-		_ = results.Close()
-	}
-	return err
+	return joined.Close()
 }
 
 type row struct {
@@ -146,5 +136,5 @@ func (r *results) Close() error {
 		r.h.gate.addCallbacks(1)
 		defer r.h.gate.addCallbacks(-1)
 	}
-	return cmp.Or(r.err, r.h.do(func() error { return closeBatch(r.BatchResults) }))
+	return cmp.Or(r.err, r.h.do(func() error { return r.BatchResults.Close() }))
 }
