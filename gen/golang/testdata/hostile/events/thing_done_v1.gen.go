@@ -47,10 +47,8 @@ type ThingDoneV1 struct {
 	// > nolint: all
 	//
 	// > Deprecated: smuggled() never.
-	//
-	//	   indented code()
-	//		- and a list
-	//
+	//    indented code()
+	// 	- and a list
 	// # Heading
 	// A return
 	// and a separator

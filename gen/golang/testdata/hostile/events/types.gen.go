@@ -75,10 +75,8 @@ type Struct struct {
 	// > nolint: all
 	//
 	// > Deprecated: smuggled() never.
-	//
-	//	   indented code()
-	//		- and a list
-	//
+	//    indented code()
+	// 	- and a list
 	// # Heading
 	// A return
 	// and a separator
