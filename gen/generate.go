@@ -411,14 +411,10 @@ func (g *generator) addDiagnostics(err error, r *Result) bool {
 	switch {
 	case errors.As(err, &problems):
 		r.Diagnostics.Add(problems.list...)
-		for name, data := range problems.sources {
-			r.Sources[name] = data
-		}
+		maps.Copy(r.Sources, problems.sources)
 	case errors.As(err, &violation):
 		r.Diagnostics.Add(violation.Diagnostic)
-		for name, data := range violation.Sources {
-			r.Sources[name] = data
-		}
+		maps.Copy(r.Sources, violation.Sources)
 	case errors.As(err, &compile):
 		for _, p := range compile.Problems {
 			file := g.display(path.Join(g.sqlDir(), p.File))

@@ -123,13 +123,13 @@ func (r repository) commit(catalogue string) {
 func (r repository) size() (added, changed, lines int) {
 	r.Helper()
 	isNew := map[string]bool{}
-	for _, line := range strings.Split(r.git("diff", "--name-status", "HEAD~1"), "\n") {
+	for line := range strings.SplitSeq(r.git("diff", "--name-status", "HEAD~1"), "\n") {
 		if name, ok := strings.CutPrefix(line, "A\t"); ok {
 			isNew[name] = true
 		}
 	}
 	numbers := strings.TrimSpace(r.git("diff", "--numstat", "HEAD~1"))
-	for _, line := range strings.Split(numbers, "\n") {
+	for line := range strings.SplitSeq(numbers, "\n") {
 		f := strings.Split(line, "\t")
 		plus, errPlus := strconv.Atoi(f[0])
 		minus, errMinus := strconv.Atoi(f[1])

@@ -43,8 +43,7 @@ func Do(ctx context.Context, args []string, env Env) int {
 	if err := root.ExecuteContext(ctx); err != nil && !errors.As(err, &result) {
 		result = outcome{exitFailed, err} // The command line is wrong.
 	}
-	var signal interruption
-	if errors.As(context.Cause(ctx), &signal) {
+	if signal, ok := errors.AsType[interruption](context.Cause(ctx)); ok {
 		return interrupted(env, signal, result.err)
 	}
 	if result.err != nil {

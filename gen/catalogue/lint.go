@@ -87,7 +87,7 @@ func (l *linter) lintHeaders() {
 // irregular are past participles that do not end in -ed.
 var irregular = func() map[string]bool {
 	m := map[string]bool{}
-	for _, word := range strings.Fields(`
+	for word := range strings.FieldsSeq(`
 		arisen awoken become begun bent bet bound bought broken brought built burnt caught chosen
 		come cut dealt done drawn driven dropped dug eaten fallen fed felt fought found forbidden
 		foregone forgotten forgiven frozen given gone got gotten ground grown had heard held hidden

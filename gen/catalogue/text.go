@@ -145,8 +145,7 @@ func (t *Text) include(d *decoder, patterns []word) {
 
 // reason returns the cause of a file system error, without the operation and the path.
 func reason(err error) error {
-	var inner *fs.PathError
-	if errors.As(err, &inner) {
+	if inner, ok := errors.AsType[*fs.PathError](err); ok {
 		return inner.Err
 	}
 	return err

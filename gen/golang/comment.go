@@ -78,7 +78,7 @@ func wrapLine(indent, text string) []string {
 	var lines []string
 	var line strings.Builder
 	width := 0 // of the line, in characters
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		length := utf8.RuneCountInString(word)
 		if width > 0 && width+1+length > columns-len("// ") {
 			lines = append(lines, line.String())

@@ -119,10 +119,9 @@ func (c *converter) importProto(from *document, i protoscan.Import) *node {
 		dirs = append(dirs, filepath.ToSlash(dir))
 	}
 	for _, dir := range dirs {
-		var p problem
 		if root, err := c.beside(from, path.Join(dir, name)); err == nil {
 			return root
-		} else if errors.As(err, &p) {
+		} else if p, ok := errors.AsType[problem](err); ok {
 			c.fail(p.pos, "%s", p.text)
 		}
 		if !c.spend(from.root, 100) {

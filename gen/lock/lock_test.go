@@ -278,9 +278,9 @@ func TestMergedLinesAreALock(t *testing.T) {
 		t.Fatal(err)
 	}
 	var merged []string
-	for _, line := range strings.Split(ours, "\n") {
+	for line := range strings.SplitSeq(ours, "\n") {
 		if line == `"lock": 3` {
-			for _, theirs := range strings.Split(theirs, "\n") {
+			for theirs := range strings.SplitSeq(theirs, "\n") {
 				if strings.HasSuffix(theirs, ",") && !strings.Contains(ours, theirs) {
 					merged = append(merged, theirs)
 				}

@@ -173,7 +173,7 @@ func TestGooseHoldsBothDirectionsAndMarksStatements(t *testing.T) {
 	if bodies := strings.Count(up, "\nBEGIN\n"); begins != bodies || ends != bodies || bodies == 0 {
 		t.Errorf("got %d begins and %d ends for %d bodies", begins, ends, bodies)
 	}
-	for _, line := range strings.Split(up, "\n") {
+	for line := range strings.SplitSeq(up, "\n") {
 		words := strings.Fields(strings.ReplaceAll(line, "(", " "))
 		if len(words) > 2 && words[0] == "CREATE" &&
 			slices.Contains([]string{"TABLE", "VIEW", "FUNCTION"}, words[1]) &&

@@ -36,11 +36,9 @@ func (d Dir) describe(name string, err error) error {
 
 // Reason strips the operation and file name from a file system error.
 func Reason(err error) error {
-	var inner *fs.PathError
-	var link *os.LinkError
-	if errors.As(err, &inner) {
+	if inner, ok := errors.AsType[*fs.PathError](err); ok {
 		return inner.Err
-	} else if errors.As(err, &link) {
+	} else if link, ok := errors.AsType[*os.LinkError](err); ok {
 		return link.Err
 	}
 	return err

@@ -66,7 +66,7 @@ func (m ciMachine) expect(command string, wantCode int, want ...string) string {
 	cmd := exec.CommandContext(m.Context(), "bash", "-c", ciDoubles, "bash")
 	cmd.Dir = m.dir
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "XDG_CACHE_HOME=" + m.dir}
-	for _, word := range strings.Fields(command) {
+	for word := range strings.FieldsSeq(command) {
 		switch {
 		case word == late:
 			cmd.Env = append(cmd.Env, "LATE="+late)

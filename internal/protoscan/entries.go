@@ -7,7 +7,6 @@ import (
 	"github.com/bufbuild/protocompile"
 	"github.com/bufbuild/protocompile/parser"
 	"github.com/bufbuild/protocompile/reporter"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/descriptorpb"
 )
 
@@ -42,7 +41,7 @@ func markEntries(messages []*descriptorpb.DescriptorProto) (found bool) {
 		if o := m.Options; slices.ContainsFunc(o.GetUninterpretedOption(), isEntry) &&
 			hasKeyAndValue(m) {
 			o.UninterpretedOption = slices.DeleteFunc(o.UninterpretedOption, isEntry)
-			o.MapEntry, found = proto.Bool(true), true
+			o.MapEntry, found = new(true), true
 		}
 		found = markEntries(m.NestedType) || found
 	}

@@ -48,7 +48,7 @@ func TestGuardChecksClientHostAndOrigin(t *testing.T) {
 		method, target, _ := strings.Cut(c.request, " ")
 		r, w := httptest.NewRequest(method, "http://"+target, nil), httptest.NewRecorder()
 		r.RemoteAddr = c.client
-		for _, header := range strings.Fields(c.headers) {
+		for header := range strings.FieldsSeq(c.headers) {
 			name, value, _ := strings.Cut(header, "=")
 			r.Header.Set(name, value)
 		}

@@ -135,8 +135,7 @@ func (e *Error) answer() answer { return newProblem(e.Status, e.Code, e.Detail).
 
 // declared returns the answer for err, if the endpoint declares it.
 func (e *endpoint) declared(err error) (answer, bool) {
-	var returned *Error
-	if errors.As(err, &returned) {
+	if returned, ok := errors.AsType[*Error](err); ok {
 		for _, d := range e.Errors {
 			if d.Code == returned.Code {
 				a := d.WithDetail(returned.Detail).answer()

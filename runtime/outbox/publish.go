@@ -264,8 +264,7 @@ func outcomeOf(ctx context.Context, err error) ledger.Outcome {
 		o.Result = ledger.Silent
 	default:
 		o.Result, o.Held = ledger.Refused, errors.Is(err, ErrHeld)
-		var later *retryAfter
-		if errors.As(err, &later) {
+		if later, ok := errors.AsType[*retryAfter](err); ok {
 			o.RetryAfter = max(0, later.delay)
 		}
 	}

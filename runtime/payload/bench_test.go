@@ -36,7 +36,7 @@ type placedLine struct {
 func benchEvent() placed {
 	e := placed{
 		OrderID: uuid.New(), CustomerID: uuid.New(), Total: placedMoney{4200, "EUR"},
-		Note:  ptr("ring twice"),
+		Note:  new("ring twice"),
 		Email: "ann@example.org", Labels: map[string]string{"source": "web", "campaign": "none"},
 		PlacedAt: time.Now().UTC(),
 	}

@@ -38,15 +38,15 @@ func TestUnmarshalIsOpenToWhatItDoesNotKnow(t *testing.T) {
 		`{"i32":1,"new":{"deep":["}",{"\"":1}]},"I32":"other case"}`: {I32: 1},
 		" \n{ \"i32\" : 1 , \"s\" : null } \t":                       {I32: 1},
 		`{"i32":1,"or":"mars","ch":"app"}`: {I32: 1,
-			Or: ptr(origin("mars")), Ch: ptr(channel("app"))},
+			Or: new(origin("mars")), Ch: new(channel("app"))},
 		`{"\u0069\u0033\u0032":-2147483648}`:   {I32: -2147483648},
-		`{"i32":-0,"i64":9223372036854775807}`: {I64: ptr(int64(9223372036854775807))},
-		`{"i32":1,"f":1E2,"b":false}`: {I32: 1, F: ptr(100.0),
-			B: ptr(false)},
+		`{"i32":-0,"i64":9223372036854775807}`: {I64: new(int64(9223372036854775807))},
+		`{"i32":1,"f":1E2,"b":false}`: {I32: 1, F: new(100.0),
+			B: new(false)},
 		`{"i32":1,"s":"\ud83d\ude00\u00e4\/\b\f\n\r\t\"\\\u0000"}`: {I32: 1,
-			S: ptr("😀ä/\b\f\n\r\t\"\\\x00")},
+			S: new("😀ä/\b\f\n\r\t\"\\\x00")},
 		`{"i32":1,"t":"2026-11-30T13:00:00+02:00"}`: {I32: 1,
-			T: ptr(time.Date(2026, 11, 30, 11, 0, 0, 0, time.UTC))},
+			T: new(time.Date(2026, 11, 30, 11, 0, 0, 0, time.UTC))},
 		`{"i32":1,"raw":null}`: {I32: 1},
 		`{"i32":1,"raw":[1, 2]}`: {I32: 1,
 			Raw: json.RawMessage(`[1,2]`)},
@@ -55,11 +55,11 @@ func TestUnmarshalIsOpenToWhatItDoesNotKnow(t *testing.T) {
 		`{"i32":2,"i32":1,"labels":{"a":"1","a":"2"}}`: {I32: 1,
 			Labels: map[string]string{"a": "2"}},
 		`{"i32":1,"s":"half \ud83d"}`: {I32: 1,
-			S: ptr("half \ufffd")},
+			S: new("half \ufffd")},
 		`{"i32":1,"lines":[],"labels":{},"bytes":"","maybe":[null]}`: {I32: 1, Lines: []line{},
 			Labels: map[string]string{}, Bytes: []byte{}, Maybe: []*string{nil}},
 	} {
-		got := small{I32: 99, S: ptr("left over"), Lines: []line{{}}}
+		got := small{I32: 99, S: new("left over"), Lines: []line{{}}}
 		if err := payload.Unmarshal([]byte(in), &got); err != nil {
 			t.Errorf("%s: %v", in, err)
 			continue

@@ -63,8 +63,7 @@ func asError(err error) *Error {
 		}
 		return &Error{Path: path.String(), Problem: p.problem}
 	}
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e
 	}
 	return &Error{Problem: "not valid"}

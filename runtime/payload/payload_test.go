@@ -79,7 +79,7 @@ func TestMarshalRefuses(t *testing.T) {
 			"channel: not a valid payload_test.channel"},
 		"forgotten, open enum": {func(r *rich) { r.Origin = "" },
 			"origin: not a valid payload_test.origin"},
-		"empty, open enum": {func(r *rich) { r.OptOrigin = ptr(origin("")) },
+		"empty, open enum": {func(r *rich) { r.OptOrigin = new(origin("")) },
 			"opt_origin: not a valid payload_test.origin"},
 		"open enum not in UTF-8": {func(r *rich) { r.Origin = "secret\xff" },
 			"origin: not a valid payload_test.origin"},
@@ -94,7 +94,7 @@ func TestMarshalRefuses(t *testing.T) {
 		"constraint, optional": {func(r *rich) {
 			r.OptTotal = &money{Amount: -1_000_001, Currency: "EUR"}
 		}, "opt_total.amount: less than -1000000"},
-		"list in a list": {func(r *rich) { r.Maybe = []*string{nil, ptr("\xff")} },
+		"list in a list": {func(r *rich) { r.Maybe = []*string{nil, new("\xff")} },
 			"maybe[1]: not a UTF-8 string"},
 		"cycle": {func(r *rich) { r.Tree.Next = &r.Tree },
 			"nested more than 1000 levels deep"},
@@ -209,5 +209,3 @@ func TestTagsMeanWhatTheyMeanToEncodingJSON(t *testing.T) {
 		t.Errorf("got %+v, %v", back, err)
 	}
 }
-
-func ptr[T any](x T) *T { return &x }

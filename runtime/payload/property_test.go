@@ -167,8 +167,7 @@ func FuzzUnmarshal(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var v rich
 		if err := payload.Unmarshal(data, &v); err != nil {
-			var e *payload.Error
-			if !errors.As(err, &e) {
+			if _, ok := errors.AsType[*payload.Error](err); !ok {
 				t.Fatalf("%T: %v", err, err)
 			}
 			return

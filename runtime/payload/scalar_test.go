@@ -143,7 +143,7 @@ func TestConstraints(t *testing.T) {
 			"payload: f: greater than 0.25"},
 		"no number": {payload.Check(payload.AtLeast[int64]("f", nil, 1),
 			payload.AtMost[int64]("f", nil, 1)), ""},
-		"NaN is in no range": {payload.AtMost("f", ptr(math.NaN()), 1),
+		"NaN is in no range": {payload.AtMost("f", new(math.NaN()), 1),
 			"payload: f: greater than 1"},
 		"the first one": {payload.Check(nil, payload.Items("a", 1, 2, 3),
 			payload.Items("b", 1, 2, 3)), "payload: a: fewer than 2 items"},

@@ -46,7 +46,7 @@ func newSubject(t *testing.T, codec, definition, fields string) subject {
 	t.Cleanup(s.registry.Close)
 	s.location = outbox.Schema{Codec: codec, Subject: "s", Record: "R"}
 	root := &shape.Type{Kind: shape.Struct}
-	for _, field := range strings.Fields(fields) {
+	for field := range strings.FieldsSeq(fields) {
 		name, kind, _ := strings.Cut(field, ":")
 		ours := &shape.Type{Kind: shape.Kind(kind), Values: []string{"X", "Y"}}
 		if ours.Kind == shape.Map {

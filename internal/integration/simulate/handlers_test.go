@@ -144,7 +144,7 @@ func TestFailingMessageIsNotReportedOnceAnotherReplicaHasIt(t *testing.T) {
 		store, failing := w.Single(), readerOf(1)
 		failing.config = func(c *inbox.Config) { c.MaxAttempts, c.OnFailure = 1, inbox.PolicyBlock }
 		failing.failWith(errRates)
-		for _, key := range strings.Split("abcdefgh", "") { // some are in each partition
+		for key := range strings.SplitSeq("abcdefgh", "") { // some are in each partition
 			enqueue(w, store, entry{key: key, N: 1}, 1)
 		}
 		first := w.Start(reading(failing), slowRetries)

@@ -70,7 +70,7 @@ func (f *File) read() error {
 			}
 		}
 		c := Case{Name: name, Catalogue: complete(all[i].Data), Want: &all[i+2].Data}
-		for _, line := range strings.Split(strings.TrimSpace(string(all[i+1].Data)), "\n") {
+		for line := range strings.SplitSeq(strings.TrimSpace(string(all[i+1].Data)), "\n") {
 			verdict, json, _ := strings.Cut(line, " ")
 			in, out, changed := strings.Cut(json, " => ")
 			if !changed {

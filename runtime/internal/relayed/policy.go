@@ -65,8 +65,7 @@ func WithPolicy(err error, p Policy) error {
 
 // PolicyOf returns the policy of a publisher's error, or the zero Policy.
 func PolicyOf(err error) Policy {
-	var e *policyError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*policyError](err); ok {
 		return e.policy
 	}
 	return Policy{}

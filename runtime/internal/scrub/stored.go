@@ -91,8 +91,7 @@ func IsSafe(err error) bool { return isSafe(err, textOf(err)) }
 
 func isSafe(err error, text string) (ok bool) {
 	defer func() { _ = recover() }() // Unwrap of a nil pointer
-	var s *safe
-	if errors.As(err, &s) {
+	if s, ok := errors.AsType[*safe](err); ok {
 		return followsConstants(text, s.Error())
 	}
 	return isConstant(text)

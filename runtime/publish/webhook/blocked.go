@@ -39,8 +39,7 @@ type ticket struct {
 // issue sets headerTicket for the first refusal whose message is blocked, if there is one.
 func (t *tickets) issue(h http.Header, refusals []refusal) {
 	for _, r := range refusals {
-		var blocked *relayed.Blocked
-		if errors.As(r.err, &blocked) {
+		if blocked, ok := errors.AsType[*relayed.Blocked](r.err); ok {
 			if id := t.add(ticket{blocked, time.Now().Add(r.delay)}); id != "" {
 				h.Set(headerTicket, id)
 			}

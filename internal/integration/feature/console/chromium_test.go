@@ -136,7 +136,7 @@ func (b *browser) click(selector string) {
 
 // press types characters; a carriage return is the Enter key.
 func (b *browser) press(keys string) {
-	for _, key := range strings.Split(keys, "") {
+	for key := range strings.SplitSeq(keys, "") {
 		event := object{"type": "keyDown", "key": key, "text": key}
 		if key == "\r" {
 			event["key"], event["windowsVirtualKeyCode"] = "Enter", 13

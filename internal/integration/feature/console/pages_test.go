@@ -19,7 +19,7 @@ import (
 
 func TestListsFilterAndPage(t *testing.T) {
 	eachEngine(t, "payments", func(w *world) {
-		for _, name := range strings.Fields("pending delayed published dead parked jobs audit") {
+		for name := range strings.FieldsSeq("pending delayed published dead parked jobs audit") {
 			w.get(name).is(200).has("<h2>No ")
 		}
 		want := w.kill(sample.Placed, 53)
@@ -33,7 +33,7 @@ func TestListsFilterAndPage(t *testing.T) {
 		w.post("search", "id="+stock[0]).has("<h1>stock.reserved@1")
 		w.get("").has(`"failed">54<`, `"failed">53<`, "No relay is running", "billing", "loyalty")
 		w.get("?all=1").has(`"failed">54<`)
-		for _, query := range strings.Fields(
+		for query := range strings.FieldsSeq(
 			"topic= topic=a&topic=b topc=a queue=a older=x type=a@0 id=7 topic=%00 after=x key=a",
 		) {
 			w.get("dead?" + query).is(400)

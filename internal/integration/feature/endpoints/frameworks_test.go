@@ -278,8 +278,7 @@ func callConnect(address string, r request, opts ...connectrpc.ClientOption) (ou
 	if sent.Header().Get(idempotency.KeyHeader) != r.key {
 		panic("the key stayed in the request, so another call would be taken for a retry")
 	}
-	var failure *connectrpc.Error
-	if errors.As(err, &failure) {
+	if failure, ok := errors.AsType[*connectrpc.Error](err); ok {
 		return outcomeOf(int(failure.Code()), failure.Message(), failure.Meta()), err
 	}
 	return outcomeOf(0, got.Msg.Value, got.Header()), nil

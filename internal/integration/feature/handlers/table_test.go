@@ -95,7 +95,7 @@ func runTable(t *testing.T, rows []row) {
 			t.Run(name, func(t *testing.T) {
 				d := e.create(t)
 				for _, r := range rows {
-					for _, kind := range strings.Fields(cmp.Or(r.kinds, usualKinds)) {
+					for kind := range strings.FieldsSeq(cmp.Or(r.kinds, usualKinds)) {
 						if in(r.families, e.family) {
 							t.Run(r.name+"/"+kind, func(t *testing.T) { d.run(t, kind, r.run) })
 						}

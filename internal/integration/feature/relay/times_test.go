@@ -102,8 +102,8 @@ func holdsInstant(t reflect.Type) bool {
 	case t.Kind() == reflect.Slice, t.Kind() == reflect.Pointer:
 		return holdsInstant(t.Elem())
 	case t.Kind() == reflect.Struct:
-		for i := range t.NumField() {
-			if holdsInstant(t.Field(i).Type) {
+		for field := range t.Fields() {
+			if holdsInstant(field.Type) {
 				return true
 			}
 		}
@@ -193,8 +193,7 @@ func TestATimeThatNoTableHoldsSparesTheTransaction(t *testing.T) {
 		at := time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC)
 		_, err := w.store.EnqueueThingHappenedV1(t.Context(), tx,
 			events.ThingHappenedV1{Entity: "a"}, outbox.At(at))
-		var refused *outbox.EventError
-		if !errors.As(err, &refused) {
+		if _, ok := errors.AsType[*outbox.EventError](err); !ok {
 			t.Errorf("the year %d: got %v, want an EventError", year, err)
 		}
 	}

@@ -24,7 +24,7 @@ func TestServersCopiedExamplesPassTheirTests(t *testing.T) {
 	}
 	tool := shell{dir: "../.."}.run(t, "go", "tool", "-n", "outboxgen")
 	user := shell{repo.dir, fromProxy(t, t.TempDir()).env}.with("GONOPROXY=", "tool="+tool)
-	for _, file := range strings.Fields(repo.run(t, "git", "ls-files", "examples/*go.mod")) {
+	for file := range strings.FieldsSeq(repo.run(t, "git", "ls-files", "examples/*go.mod")) {
 		dir := filepath.Dir(file)
 		if dir == "examples/demo" {
 			continue

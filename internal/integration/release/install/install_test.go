@@ -13,7 +13,7 @@ func TestPublicModulesInstallWithoutReplace(t *testing.T) {
 	t.Parallel()
 	repo, git := shell{dir: "../../../.."}, releaseFromGit(t)
 	packages := []string{root + "/runtime/operate"}
-	for _, file := range strings.Fields(repo.run(t, "git", "ls-files", "runtime/*/go.mod")) {
+	for file := range strings.FieldsSeq(repo.run(t, "git", "ls-files", "runtime/*/go.mod")) {
 		if !strings.Contains(file, "/internal/") {
 			packages = append(packages, path.Join(root, path.Dir(file)))
 		}

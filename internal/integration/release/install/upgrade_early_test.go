@@ -136,7 +136,7 @@ func (d *earlyDatabase) drainInbox(released contents) {
 	check(t, err)
 	check(t, d.witness.Upkeep(ctx))
 
-	for _, key := range strings.Fields("applied begun failed stuck parked new new") {
+	for key := range strings.FieldsSeq("applied begun failed stuck parked new new") {
 		_, err := d.witness.Handle(inbox.ContextWithRedelivery(ctx), &outbox.Message{
 			ID: earlyID(key), Type: "thing.happened", Version: 1, Source: pg.Service,
 			Topic: "things", Key: key, Payload: []byte(`{"entity":"` + key + `","n":1}`),

@@ -165,7 +165,7 @@ func TestEnsureTopicOverridesUncleanElections(t *testing.T) {
 				}
 			}
 			created.Configs = append(created.Configs,
-				kmsg.CreateTopicsRequestTopicConfig{Name: unclean, Value: kmsg.StringPtr("true")})
+				kmsg.CreateTopicsRequestTopicConfig{Name: unclean, Value: new("true")})
 			return nil, nil, false
 		})
 	for start := 1; start <= 2; start++ {

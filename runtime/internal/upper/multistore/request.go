@@ -51,8 +51,7 @@ func (s *Set) noteFailedLookup(ctx context.Context, err error) {
 		return
 	}
 	s.lookupLogged.mark()
-	var call *url.Error
-	if errors.As(err, &call) { // the URL may identify the caller
+	if call, ok := errors.AsType[*url.Error](err); ok { // the URL may identify the caller
 		err = call.Err
 	}
 	s.config.Logger.ErrorContext(ctx, "stores.Config.ForRequest failed; answering 503",
@@ -77,8 +76,7 @@ var (
 // isPassing reports whether an error of ForRequest says nothing about the caller. Programs also
 // return errors to refuse a caller, and those must stay final.
 func isPassing(err error) bool {
-	var call *url.Error
-	if errors.As(err, &call) {
+	if call, ok := errors.AsType[*url.Error](err); ok {
 		return call.Op != "parse"
 	}
 	var network net.Error

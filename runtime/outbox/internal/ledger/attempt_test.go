@@ -61,7 +61,7 @@ func TestAFailureCountsAgainstTheEventOnlyIfOthersSucceed(t *testing.T) {
 	} {
 		play(t, story, func(s *scene) {
 			var last *Event
-			for _, step := range strings.Fields(story) {
+			for step := range strings.FieldsSeq(story) {
 				name, isOther := strings.CutPrefix(step, "other-")
 				if isOther {
 					s.read(s.fresh(1)...)
