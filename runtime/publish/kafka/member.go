@@ -73,7 +73,9 @@ func (m *member) clientOptions(options []kgo.Opt, drainTimeout time.Duration) []
 		kgo.RebalanceTimeout(time.Minute + drainTimeout), // while partitions drain
 	}, options, []kgo.Opt{
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
-		kgo.ConsumeResetOffset(kgo.RewindOffset(time.Minute)), // once brokers have lost messages
+		// If an offset is not in the log, only the log's start is sure to skip nothing. The
+		// client's default goes to the end if a commit without a leader epoch is beyond it.
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 
 		kgo.KeepRetryableFetchErrors(), // to report them, such as a missing topic
 		kgo.KeepControlRecords(),       // to commit past transaction markers
