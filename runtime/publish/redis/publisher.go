@@ -161,7 +161,7 @@ func (p *publisher) send(
 		}
 	}
 
-	// The entry's id is the proof, because go-redis sets no command's error if a login fails.
+	// The entry's id is the proof that the server has stored it.
 	for _, reply := range replies[:len(commands)] {
 		id, _ := reply.(*redis.Cmd).Val().(string)
 		isStored = append(isStored, id != "")

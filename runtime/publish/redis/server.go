@@ -124,7 +124,7 @@ func (s *server) probe(ctx context.Context, a *address, host string) (mode strin
 	c := redis.NewClient(&redis.Options{
 		Addr: host, Username: a.SentinelUsername, Password: a.SentinelPassword,
 		Dialer: s.dial, Protocol: 2, ReadTimeout: requestTimeout, ContextTimeoutEnabled: true,
-		MaxRetries: -1,
+		MaxRetries: -1, DialerRetries: 1,
 	})
 	defer c.Close()
 	hello := redis.NewMapStringInterfaceCmd(ctx, "hello", 2)
@@ -162,8 +162,10 @@ func (s *server) options(a *address) *redis.UniversalOptions {
 			return current.Username, current.Password
 		},
 		Dialer: s.dial, Protocol: 2, ReadTimeout: requestTimeout, ContextTimeoutEnabled: true,
-		MaxRetries: -1,   // the relay and the subscribers retry
-		PoolSize:   1000, // at most, because each stream's reader blocks one connection
+		MaxRetries: -1, DialerRetries: 1, // the relay and the subscribers retry
+		PoolSize: 1000, // at most, because each stream's reader blocks one connection
+		// Pipelines get no pool of their own, because WAIT covers only its own connection's writes.
+		PipelinePoolSize: -1,
 		// A gateway may forget a connection that is idle for longer, without closing it.
 		ConnMaxIdleTime: 30 * time.Second,
 	}

@@ -140,6 +140,25 @@ func TestServersTooFewReplicasAreAnOutageWithoutFurtherCopies(t *testing.T) {
 	})
 }
 
+func TestServersSilentReplicaIsAnOutageWithoutFurtherCopies(t *testing.T) {
+	inWorlds(t, func(w *world) {
+		standby, link := open(w.T, w.build), tcpproxy.New(w.T, w.server.Address())
+		host, port, _ := strings.Cut(link.Address(), ":")
+		standby.do("replicaof", host, port)
+		w.use(w.server.URL(), outboxredis.TransportConfig{Replicas: 1})
+		w.publishEventually("a")
+		before := len(w.entries())
+
+		link.Silence()
+		for range 3 {
+			w.wantOutage("too few replicas")
+		}
+		if n := len(w.entries()) - before; n != 1 {
+			w.Errorf("the stream has %d new entries, want only the first attempt", n)
+		}
+	})
+}
+
 func TestServersEventsWaitForEveryReplicaThatTheServerHasHad(t *testing.T) {
 	inWorlds(t, func(w *world) {
 		standby, key := open(w.T, w.build), "{"+topic+"}::replicas"
