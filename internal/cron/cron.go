@@ -69,8 +69,7 @@ func Parse(expression, zone string) (*Schedule, error) {
 	return s, nil
 }
 
-// itemsMatch reports whether every list item in the five fields matches some time. gronx.IsValid
-// checks a list only up to the item that matches the time at which the process started.
+// itemsMatch reports whether every list item in the five fields matches some time.
 func itemsMatch(fields []string) bool {
 	for i, field := range fields {
 		for item := range strings.SplitSeq(field, ",") {
@@ -94,7 +93,31 @@ func normalise(expression string) []string {
 	}
 	f := segments[1:] // without the seconds
 	f[1], f[3], f[4] = unwrap(f[1], 0, 23), unwrap(f[3], 1, 12), unwrap(f[4], 0, 6)
+	f[2], f[3], f[4] = closeSteps(f[2], 1, 31), closeSteps(f[3], 1, 12), closeSteps(f[4], 0, 6)
 	return f
+}
+
+var openStep = regexp.MustCompile(`^(\d\d?)/([1-9]\d?)$`)
+
+// closeSteps gives a range to each step that has only a start, because versions of gronx disagree
+// about such steps. MON/2 ends on Saturday, and 0/2 as the day means the even days.
+func closeSteps(field string, lowest, highest int) string {
+	items := strings.Split(field, ",")
+	for i, item := range items {
+		found := openStep.FindStringSubmatch(item)
+		if found == nil {
+			continue
+		}
+		from, _ := strconv.Atoi(found[1])
+		step, _ := strconv.Atoi(found[2])
+		if from < lowest {
+			from += step
+		}
+		if from <= highest {
+			items[i] = fmt.Sprintf("%d-%d/%d", from, highest, step)
+		}
+	}
+	return strings.Join(items, ",")
 }
 
 var rangeItem = regexp.MustCompile(`^(\d\d?)-(\d\d?)(?:/([1-9]\d?))?$`)
