@@ -66,12 +66,14 @@ func (k *checker) checkDeclaration(t *catalogue.GoType) diag.List {
 		return nil
 	}
 	writes, reads := p.methods[t.Name+".MarshalText"], p.methods[t.Name+".UnmarshalText"]
+	// The codec does not call AppendText, so it would read a text that it had not written.
+	hasOwnText := writes || reads && p.methods[t.Name+".AppendText"]
 	underlying := p.underlying(spec.Type)
 	bases := scalar.Named(t.Scalar).CustomBases
 	fits := slices.Contains(bases, underlying)
 	help := fmt.Sprintf("declare it as: type %s %s", t.Name, bases[0])
 	switch {
-	case underlying == "", t.IsText && writes && reads, fits && !(t.IsText && writes):
+	case underlying == "", t.IsText && writes && reads, fits && !(t.IsText && hasOwnText):
 		return nil
 	case !t.IsText:
 	case writes:
