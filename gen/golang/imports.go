@@ -210,7 +210,7 @@ func splitImports(src []byte) ([]byte, error) {
 			return nil, err
 		}
 		group := &groups[1]
-		if standard[path] != "" {
+		if standard[path] != "" || path == "uuid" { // go.types can name the standard UUID
 			group = &groups[0]
 		}
 		if spec.Name != nil {
