@@ -237,25 +237,30 @@ func TestLostMessagesAreReported(t *testing.T) {
 	eventually.True(t, "both handled after the loss", func() bool { return handled.Load() >= 3 })
 }
 
-// early has messages published ten minutes ago.
-type early struct{}
-
-// OnProduceRecordBuffered implements kgo.HookProduceRecordBuffered.
-func (early) OnProduceRecordBuffered(r *kgo.Record) {
-	r.Timestamp = r.Timestamp.Add(-10 * time.Minute)
-}
-
-// TestWhatWaitsOutlivesALoss has brokers lose messages behind one whose handler fails. The client
-// does not know which, and goes back by a minute.
+// TestWhatWaitsOutlivesALoss has brokers lose messages behind one whose handler fails.
 func TestWhatWaitsOutlivesALoss(t *testing.T) {
 	t.Parallel()
+	t.Run("at an unknown offset", func(t *testing.T) {
+		outliveLoss(t, kerr.OffsetOutOfRange, "was reset to offset 0")
+	})
+	t.Run("where the leader's epoch ended", func(t *testing.T) {
+		outliveLoss(t, kerr.FencedLeaderEpoch, "was reset to offset 1")
+	})
+}
+
+// endEpochAtOne answers that the leader's epoch ended after the first message.
+func endEpochAtOne(r kmsg.Request) (kmsg.Response, error, bool) {
+	answer := r.ResponseKind().(*kmsg.OffsetForLeaderEpochResponse)
+	answer.Topics = []kmsg.OffsetForLeaderEpochResponseTopic{{
+		Topic: topic, Partitions: []kmsg.OffsetForLeaderEpochResponseTopicPartition{{EndOffset: 1}},
+	}}
+	return answer, nil, true
+}
+
+func outliveLoss(t *testing.T, fetchError *kerr.Error, reset string) {
 	w := newWorld(t, inOnePartition())
 	waits := event("poison", "{}")
-	p, err := outboxkafka.NewPublisher([]kgo.Opt{w.brokers(), kgo.WithHooks(early{})},
-		outboxkafka.PublisherConfig{DeliveryTimeout: 20 * time.Minute})
-	check(t, err)
-	defer p.Close()
-	check(t, p.Publish(t.Context(), waits))
+	w.publish(t, waits)
 	w.publish(t, event("k", "{}"))
 	var cured atomic.Bool
 	got := make(chan outbox.ID, 100)
@@ -268,10 +273,10 @@ func TestWhatWaitsOutlivesALoss(t *testing.T) {
 			return nil
 		}))
 	eventually.Receive(t, "a delivery", got)
-	w.Cluster().Fault(kfake.Fault{
-		Keys: []kmsg.Key{kmsg.Fetch}, Topic: topic, Err: kerr.OffsetOutOfRange,
-	})
-	r.logs(t, "was reset to offset 1")
+
+	w.Cluster().ControlKey(kmsg.OffsetForLeaderEpoch.Int16(), endEpochAtOne)
+	w.Cluster().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: topic, Err: fetchError})
+	r.logs(t, reset)
 	cured.Store(true)
 	for eventually.Receive(t, "a delivery", got) != waits.ID {
 	}
