@@ -54,8 +54,9 @@ func (s shell) use(t *testing.T, checkout string) {
 
 	workspace := workspaceModule.ReplaceAllStringFunc(from.read(t, "go.work"),
 		func(dir string) string { return fmt.Sprintf("\t%q", filepath.Join(top, dir[1:])) })
-	s.write(t, "go.work", workspace+"\nuse .\n")
+	s.write(t, "go.work", workspace)
 	s.write(t, "go.work.sum", from.read(t, "go.work.sum"))
+	s.run(t, "go", "work", "use", ".") // also raises an earlier release's version of Go
 }
 
 // generator returns the path of a checkout's outboxgen command.
