@@ -240,13 +240,18 @@ type advised struct{ error }
 
 func (a advised) Unwrap() error { return a.error }
 
+var errRolledBack = errors.New("SQLite has rolled the transaction back because an earlier " +
+	"statement failed: check each statement's error, and retry the transaction")
+
 // CheckTx returns an error if SQLite has rolled tx back, after which each statement would
 // commit on its own. It relies on an open transaction refusing to begin another.
 func CheckTx(ctx context.Context, tx *sql.Tx) error {
-	if _, err := tx.ExecContext(ctx, "BEGIN"); err != nil {
-		return nil
+	switch _, err := tx.ExecContext(ctx, "BEGIN"); {
+	case err == nil:
+		_, err = tx.ExecContext(context.WithoutCancel(ctx), "ROLLBACK")
+		return errors.Join(errRolledBack, err)
+	case strings.Contains(err.Error(), "abort due to ROLLBACK"): // ncruces's driver has noticed
+		return errRolledBack
 	}
-	_, err := tx.ExecContext(context.WithoutCancel(ctx), "ROLLBACK")
-	return errors.Join(errors.New("SQLite has rolled the transaction back because an earlier "+
-		"statement failed: check each statement's error, and retry the transaction"), err)
+	return nil
 }
