@@ -3,6 +3,7 @@ package silence
 import (
 	"net"
 	"reflect"
+	"sync/atomic"
 	"syscall"
 )
 
@@ -19,6 +20,23 @@ func Traffic(conn net.Conn) (bytes uint64) {
 		_ = raw.Control(func(fd uintptr) { bytes = countTraffic(fd) }) // it may have been closed
 	}
 	return bytes
+}
+
+// NoteTransfer returns a function that reports whether a read or write that is now running on conn
+// has yet to return. It always reports true if it cannot find the system's socket.
+func NoteTransfer(conn net.Conn) (isRunning func() bool) {
+	var returned atomic.Bool
+	if socket := socketOf(conn); socket != nil {
+		go func() {
+			defer returned.Store(true)
+			// A socket has one reader and one writer at a time, so these calls wait for their turn.
+			if raw, err := socket.SyscallConn(); err == nil {
+				nothing := func(uintptr) (isDone bool) { return true }
+				_, _ = raw.Read(nothing), raw.Write(nothing) // it may have been closed
+			}
+		}()
+	}
+	return func() bool { return !returned.Load() }
 }
 
 // socketOf looks for the system's socket behind TLS and the wrappers of a program's dialer.

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/silence"
 )
 
 // Link lets another goroutine observe and interrupt a connection that is in use.
@@ -25,7 +27,8 @@ func LinkOf(conn *sql.Conn) Link {
 }
 
 // NoteCall implements silence.Conn. database/sql locks a connection during each call of the driver,
-// and Raw waits for that lock.
+// and Raw waits for that lock. The lock also covers the program's own sql.Scanner, so a call counts
+// only while it waits for the socket.
 func (l Link) NoteCall() (isWaiting func() bool) {
 	var returned atomic.Bool
 	go func() {
@@ -33,7 +36,8 @@ func (l Link) NoteCall() (isWaiting func() bool) {
 		defer func() { _ = recover() }() // Raw can panic if the connection is being closed
 		_ = l.conn.Raw(func(any) error { return nil })
 	}()
-	return func() bool { return !returned.Load() }
+	isTransferring := silence.NoteTransfer(l.Socket())
+	return func() bool { return !returned.Load() && isTransferring() }
 }
 
 // Socket returns the connection's socket, or nil if it cannot be found.
