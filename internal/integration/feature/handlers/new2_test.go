@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
-	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 )
 
 func TestHandlersRunOnAPoolFromNew2(t *testing.T) {
@@ -43,8 +43,10 @@ func TestHandlersRunOnAPoolFromNew2(t *testing.T) {
 		reserved, err := s.JobStore().Reserve(t.Context())
 		must(t, err)
 		t.Cleanup(reserved.Close)
-		eventually.True(t, "the hook to run on the runner's own connection", func() bool {
-			return connections.Load() > before
-		})
+		must(t, reserved.Run(t.Context(), func(q jobstore.Statements) error {
+			_, err := q.Now(t.Context())
+			return err
+		}))
+		w.want(mode+": the hook ran on the runner's connection", connections.Load() > before, true)
 	}
 }
