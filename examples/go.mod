@@ -15,12 +15,12 @@ require (
 	github.com/nats-io/nats-server/v2 v2.15.4
 	github.com/nats-io/nats.go v1.56.0
 	github.com/ncruces/go-sqlite3 v0.39.1
-	github.com/outboxgen/outboxgen v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/idempotency/grpc v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/observe/prometheus v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/outboxtest/postgrestest v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/publish/nats v0.0.0-20270107233420-f7604cb437b0
+	github.com/outboxgen/outboxgen v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/idempotency/grpc v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/observe/prometheus v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/outboxtest/postgrestest v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/publish/nats v0.0.0-20270108001318-dbfdf0feb8b7
 	github.com/pressly/goose/v3 v3.30.2
 	github.com/prometheus/client_golang v1.25.0
 	github.com/twmb/franz-go v1.22.6
@@ -96,7 +96,7 @@ require (
 	github.com/ncruces/julianday v1.0.0 // indirect
 	github.com/opencontainers/go-digest v1.0.0 // indirect
 	github.com/opencontainers/image-spec v1.1.1 // indirect
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270107233420-f7604cb437b0 // indirect
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270108001318-dbfdf0feb8b7 // indirect
 	github.com/power-devops/perfstat v0.0.0-20240221224432-82ca36839d55 // indirect
 	github.com/prometheus/client_model v0.6.3 // indirect
 	github.com/prometheus/common v0.72.0 // indirect

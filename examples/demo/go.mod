@@ -8,10 +8,10 @@ require (
 	github.com/google/uuid v1.6.0
 	github.com/nats-io/nats.go v1.56.0
 	github.com/ncruces/go-sqlite3 v0.39.1
-	github.com/outboxgen/outboxgen v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/internal/integration/brokerenv v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/publish/nats v0.0.0-20270107233420-f7604cb437b0
+	github.com/outboxgen/outboxgen v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/internal/integration/brokerenv v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/publish/nats v0.0.0-20270108001318-dbfdf0feb8b7
 )
 
 require (

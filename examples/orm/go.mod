@@ -7,8 +7,8 @@ require (
 	entgo.io/ent v0.14.6
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/jmoiron/sqlx v1.4.0
-	github.com/outboxgen/outboxgen v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/outboxtest/postgrestest v0.0.0-20270107233420-f7604cb437b0
+	github.com/outboxgen/outboxgen v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/outboxtest/postgrestest v0.0.0-20270108001318-dbfdf0feb8b7
 	github.com/uptrace/bun v1.3.0
 	github.com/uptrace/bun/dialect/pgdialect v1.3.0
 	gorm.io/driver/postgres v1.6.3
@@ -78,7 +78,7 @@ require (
 	github.com/olekukonko/tablewriter v1.1.3 // indirect
 	github.com/opencontainers/go-digest v1.0.0 // indirect
 	github.com/opencontainers/image-spec v1.1.1 // indirect
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270107233420-f7604cb437b0 // indirect
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270108001318-dbfdf0feb8b7 // indirect
 	github.com/power-devops/perfstat v0.0.0-20240221224432-82ca36839d55 // indirect
 	github.com/puzpuzpuz/xsync/v3 v3.5.1 // indirect
 	github.com/rogpeppe/go-internal v1.16.0 // indirect

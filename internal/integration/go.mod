@@ -40,27 +40,27 @@ require (
 	github.com/nats-io/nats.go v1.56.0
 	github.com/nats-io/nkeys v0.5.1
 	github.com/ncruces/go-sqlite3 v0.39.1
-	github.com/outboxgen/outboxgen v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/examples v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/examples/demo v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/internal/fixtures v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/internal/integration/brokerenv v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/idempotency/connect v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/idempotency/connectv2 v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/idempotency/echo v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/idempotency/echov5 v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/idempotency/gin v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/idempotency/grpc v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/observe/otel v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/observe/prometheus v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/publish/kafka v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/publish/nats v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/publish/pubsub v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/publish/rabbitmq v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/publish/redis v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/publish/sqs v0.0.0-20270107233420-f7604cb437b0
-	github.com/outboxgen/outboxgen/runtime/registry v0.0.0-20270107233420-f7604cb437b0
+	github.com/outboxgen/outboxgen v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/examples v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/examples/demo v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/internal/fixtures v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/internal/integration/brokerenv v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/idempotency/connect v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/idempotency/connectv2 v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/idempotency/echo v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/idempotency/echov5 v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/idempotency/gin v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/idempotency/grpc v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/observe/otel v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/observe/prometheus v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/publish/kafka v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/publish/nats v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/publish/pubsub v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/publish/rabbitmq v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/publish/redis v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/publish/sqs v0.0.0-20270108001318-dbfdf0feb8b7
+	github.com/outboxgen/outboxgen/runtime/registry v0.0.0-20270108001318-dbfdf0feb8b7
 	github.com/pressly/goose/v3 v3.30.2
 	github.com/rabbitmq/amqp091-go v1.17.0
 	github.com/redis/go-redis/v9 v9.24.1

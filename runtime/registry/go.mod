@@ -5,7 +5,7 @@ go 1.27.0
 require (
 	github.com/bufbuild/protocompile v0.14.1
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20270107233420-f7604cb437b0
+	github.com/outboxgen/outboxgen v0.0.0-20270108001318-dbfdf0feb8b7
 	github.com/santhosh-tekuri/jsonschema/v6 v6.0.3
 	github.com/twmb/avro v1.12.0
 	github.com/twmb/franz-go/pkg/sr v1.9.0

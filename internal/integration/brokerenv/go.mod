@@ -8,7 +8,7 @@ require (
 	github.com/moby/moby/api v1.57.1
 	github.com/nats-io/nats-server/v2 v2.15.4
 	github.com/nats-io/nats.go v1.56.0
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270107233420-f7604cb437b0
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270108001318-dbfdf0feb8b7
 	github.com/testcontainers/testcontainers-go v0.45.0
 	github.com/twmb/franz-go v1.22.6
 	github.com/twmb/franz-go/pkg/kadm v1.20.1

@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/labstack/echo/v5 v5.5.0
-	github.com/outboxgen/outboxgen v0.0.0-20270107233420-f7604cb437b0
+	github.com/outboxgen/outboxgen v0.0.0-20270108001318-dbfdf0feb8b7
 )
 
 require (

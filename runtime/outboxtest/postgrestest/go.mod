@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/jackc/pgx/v5 v5.14.1
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270107233420-f7604cb437b0
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270108001318-dbfdf0feb8b7
 )
 
 require (

@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20270107233420-f7604cb437b0
+	github.com/outboxgen/outboxgen v0.0.0-20270108001318-dbfdf0feb8b7
 	github.com/twmb/franz-go v1.22.6
 	github.com/twmb/franz-go/pkg/kmsg v1.15.3
 	golang.org/x/oauth2 v0.38.0

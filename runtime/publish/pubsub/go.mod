@@ -6,7 +6,7 @@ require (
 	cloud.google.com/go/iam v1.16.0
 	cloud.google.com/go/pubsub/v2 v2.10.0
 	github.com/googleapis/gax-go/v2 v2.27.1
-	github.com/outboxgen/outboxgen v0.0.0-20270107233420-f7604cb437b0
+	github.com/outboxgen/outboxgen v0.0.0-20270108001318-dbfdf0feb8b7
 	google.golang.org/api v0.319.0
 	google.golang.org/grpc v1.86.0
 	google.golang.org/protobuf v1.36.12

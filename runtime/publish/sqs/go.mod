@@ -9,7 +9,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/sns v1.50.6
 	github.com/aws/aws-sdk-go-v2/service/sqs v1.55.6
 	github.com/aws/smithy-go v1.34.0
-	github.com/outboxgen/outboxgen v0.0.0-20270107233420-f7604cb437b0
+	github.com/outboxgen/outboxgen v0.0.0-20270108001318-dbfdf0feb8b7
 )
 
 require (
