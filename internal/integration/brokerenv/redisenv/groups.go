@@ -31,6 +31,8 @@ func AddReplica(t testing.TB, build Build, nodes []*Server, primary int) *Server
 	id, err := nodes[primary].ask("CLUSTER MYID")
 	check(t, err)
 	replica := newNode(t, build, nodes)
+	// In a failover, the replica takes only those of its primary's slots that it has heard of.
+	check(t, replica.await(t.Context(), "CLUSTER INFO", "cluster_slots_assigned:16384"))
 	check(t, replica.await(t.Context(), "CLUSTER REPLICATE "+id, "+OK"))
 	for _, node := range nodes {
 		check(t, node.await(t.Context(), "CLUSTER NODES", "slave "+id))
