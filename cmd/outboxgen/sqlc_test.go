@@ -4,11 +4,10 @@ package main
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/testutil/executable"
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
@@ -16,15 +15,10 @@ import (
 // and leaves a file named "called".
 func TestServersScriptsWithSQLC(t *testing.T) {
 	t.Parallel()
-	cmd := exec.Command("go", "tool", "-n", "sqlc")
-	cmd.Dir, cmd.Env, cmd.Stderr = "../../tools", append(os.Environ(), "GOWORK=off"), os.Stderr
-	sqlc, err := cmd.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	sqlc := executable.SQLC(t, "../../tools")
 	runScripts(t, "sqlc", func(env *testscript.Env) error {
 		noSQLC := filepath.Join(env.WorkDir, ".nosqlc")
-		env.Setenv("SQLC", strings.TrimSpace(string(sqlc)))
+		env.Setenv("SQLC", sqlc)
 		env.Setenv("NOSQLC", noSQLC)
 		text := "#!/bin/sh\ntouch '" + filepath.Join(env.WorkDir, "called") +
 			"'\necho 'sqlc must not be called' >&2\nexit 1\n"

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/outboxgen/outboxgen/internal/testutil/executable"
 )
 
 func TestGeneratedCodeIsUpToDate(t *testing.T) {
@@ -31,7 +33,7 @@ func TestGeneratedCodeIsUpToDate(t *testing.T) {
 	if err != nil || len(catalogues) < 3 {
 		t.Fatalf("got catalogues %v and error %v, want three at least", catalogues, err)
 	}
-	outboxgen := tool(t, ".", "outboxgen")
+	outboxgen := executable.Outboxgen(t, ".")
 	for _, catalogue := range catalogues {
 		cmd := exec.CommandContext(t.Context(), outboxgen, "check", catalogue)
 		cmd.Env = append(cmd.Environ(), "GOGC=800")
@@ -39,16 +41,4 @@ func TestGeneratedCodeIsUpToDate(t *testing.T) {
 			t.Errorf("%s: %v\n%s", catalogue, err, out)
 		}
 	}
-}
-
-// tool builds a tool of the module in dir and returns its path.
-func tool(t *testing.T, dir, name string) string {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", "tool", "-n", name)
-	cmd.Dir, cmd.Stderr = dir, t.Output()
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("go tool %s: %v", name, err)
-	}
-	return strings.TrimSpace(string(out))
 }

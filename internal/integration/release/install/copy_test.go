@@ -22,7 +22,7 @@ func TestServersCopiedExamplesPassTheirTests(t *testing.T) {
 	if commands == nil {
 		t.Fatal("examples/README.md has no commands that copy a module and test it")
 	}
-	tool := shell{dir: "../.."}.run(t, "go", "tool", "-n", "outboxgen")
+	tool := generator(t, today)
 	user := shell{repo.dir, fromProxy(t, t.TempDir()).env}.with("GONOPROXY=", "tool="+tool)
 	for file := range strings.FieldsSeq(repo.run(t, "git", "ls-files", "examples/*go.mod")) {
 		dir := filepath.Dir(file)

@@ -14,7 +14,7 @@ import (
 func TestServersPostgreSQLExampleRunsOnBothDrivers(t *testing.T) {
 	t.Parallel()
 	git := releaseFromGit(t)
-	tool := shell{dir: "../.."}.run(t, "go", "tool", "-n", "outboxgen")
+	tool := generator(t, today)
 	for _, driver := range []string{"pgx", "database/sql"} {
 		m := installService(t, git, t.TempDir())
 		m.fromCheckout = true

@@ -30,7 +30,7 @@ import (
 func TestServersRollingDeployOnHostedKafkaAddsHandlers(t *testing.T) {
 	t.Parallel()
 	git, dir := fromGit(t, untagged(t)), t.TempDir()
-	tool := shell{dir: "../.."}.run(t, "go", "tool", "-n", "outboxgen")
+	tool := generator(t, today)
 	orders, billing := newHosted(t, git, dir, "orders"), newHosted(t, git, dir, "billing")
 	orders1 := orders.release(tool)
 	billing1, billing2 := billing.release(tool), billing.release(tool)

@@ -16,7 +16,7 @@ func TestServersMySQLExampleAndRelayRunAsScaffolded(t *testing.T) {
 	t.Parallel()
 	m := installService(t, releaseFromGit(t), t.TempDir())
 	m.fromCheckout = true
-	tool := shell{dir: "../.."}.run(t, "go", "tool", "-n", "outboxgen")
+	tool := generator(t, today)
 	m.run(t, tool, "init", "--example", "--engine", "mysql")
 	m.run(t, tool, "generate")
 	m.run(t, tool, "init", "--relay", "cmd/outbox", "--broker", "nats")

@@ -19,6 +19,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/builddir"
+	"github.com/outboxgen/outboxgen/internal/testutil/executable"
 )
 
 // today is the checkout that is being tested.
@@ -61,7 +62,7 @@ func (s shell) use(t *testing.T, checkout string) {
 
 // generator returns the path of a checkout's outboxgen command.
 func generator(t *testing.T, checkout string) string {
-	return shell{dir: checkout + "/internal/integration"}.run(t, "go", "tool", "-n", "outboxgen")
+	return executable.Outboxgen(t, checkout+"/internal/integration")
 }
 
 // unpack returns a module with the projects of an archive.
@@ -194,11 +195,7 @@ func readRows(t *testing.T, db *sql.DB, query string) (columns, lines []string) 
 
 func (s shell) link(t *testing.T, dir string) string { return s.linkPackage(t, "./"+dir) }
 
-// linkPackage returns the executable of a package, which follows any build flags. It has go run
-// copy the program instead of running it, because go build does not cache executables.
+// linkPackage returns the executable of a package, which follows any build flags.
 func (s shell) linkPackage(t *testing.T, args ...string) string {
-	out := filepath.Join(t.TempDir(), "program")
-	s.with("OUT="+out).run(t,
-		append([]string{"go", "run", "-exec", `sh -c 'cp "$0" "$OUT"'`}, args...)...)
-	return out
+	return executable.Build(t, s.dir, s.env, args...)
 }

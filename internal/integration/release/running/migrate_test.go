@@ -13,6 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/pgbouncerenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
+	"github.com/outboxgen/outboxgen/internal/testutil/executable"
 )
 
 const mailModule = "module github.com/outboxgen/outboxgen/internal/integration/release/running/mail"
@@ -31,8 +32,7 @@ database: `
 
 // Package install covers pgx.
 func TestServersGooseScaffoldWaitsForItsOwnMigration(t *testing.T) {
-	tool, err := exec.Command("go", "tool", "-n", "outboxgen").Output()
-	check(t, err)
+	tool := executable.Outboxgen(t, ".")
 	pooled := pgbouncerenv.New(t, postgresenv.New(t).URL) + "&default_query_exec_mode=exec"
 	for database, url := range map[string]string{
 		"{engine: postgresql, driver: database/sql}": pooled,
@@ -40,7 +40,7 @@ func TestServersGooseScaffoldWaitsForItsOwnMigration(t *testing.T) {
 		"{engine: sqlite}": "file:" + t.TempDir() +
 			"/db?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)",
 	} {
-		dir, tool := t.TempDir(), strings.TrimSpace(string(tool))
+		dir := t.TempDir()
 		env := []string{
 			"DATABASE_URL=" + url, "OUTBOXGEN_LOG_FORMAT=json",
 			"OUTBOXGEN_LISTEN=127.0.0.1:0", "OUTBOXGEN_API_LISTEN=127.0.0.1:0",
@@ -102,9 +102,7 @@ func buildMail(t *testing.T, dir string) string {
 }
 
 func TestServersStoresScaffoldMigratesAndRunsEachStore(t *testing.T) {
-	found, err := exec.Command("go", "tool", "-n", "outboxgen").Output()
-	check(t, err)
-	url, dir, tool := postgresenv.New(t).URL, t.TempDir(), strings.TrimSpace(string(found))
+	url, dir, tool := postgresenv.New(t).URL, t.TempDir(), executable.Outboxgen(t, ".")
 	env := []string{
 		"OUTBOXGEN_STORES=a:one=" + url + " b:two=" + url + " c:Three=" + url,
 		"OUTBOXGEN_LOG_FORMAT=json", "OUTBOXGEN_LISTEN=127.0.0.1:0",

@@ -15,6 +15,7 @@ import (
 	"github.com/pressly/goose/v3"
 
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
+	"github.com/outboxgen/outboxgen/internal/testutil/executable"
 )
 
 const revertedCatalogue = `outboxgen: 1
@@ -28,9 +29,7 @@ events:
 
 func TestServersGooseRunsEveryMigrationThroughARevertAndItsReturn(t *testing.T) {
 	t.Parallel()
-	found, err := exec.Command("go", "tool", "-n", "outboxgen").Output()
-	check(t, err)
-	dir, tool := t.TempDir(), strings.TrimSpace(string(found))
+	dir, tool := t.TempDir(), executable.Outboxgen(t, ".")
 	run := func(args ...string) string {
 		t.Helper()
 		cmd := exec.Command(args[0], args[1:]...)

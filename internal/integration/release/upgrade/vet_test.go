@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/outboxgen/outboxgen/internal/testutil/executable"
 )
 
 // vetted is a configuration by which sqlc has a server prepare every query.
@@ -33,12 +35,9 @@ func TestSQLCVetPassesOnALiveDatabase(t *testing.T) {
 	}
 	config := filepath.Join(dir, "sqlc.yaml")
 	w.must(os.WriteFile(config, fmt.Appendf(nil, vetted, w.pool.Config().ConnString()), 0o600))
-	tools, err := filepath.Abs("../../../../tools/go.mod")
-	w.must(err)
+	sqlc := executable.SQLC(t, "../../../../tools")
 	vet := func() (string, error) {
-		cmd := exec.CommandContext(t.Context(), "go", "tool", "-modfile="+tools, "sqlc", "vet",
-			"--file", config)
-		cmd.Env = append(cmd.Environ(), "GOWORK=off")
+		cmd := exec.CommandContext(t.Context(), sqlc, "vet", "--file", config)
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/apachekafka"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/executable"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -95,11 +96,10 @@ func (c cluster) startShop(t *testing.T, n int) (*pgxpool.Pool, wired.Subscriber
 	return pool, inventory
 }
 
-// exportSchema returns the path of the shop's JSON Schema. The command has no deadline, because it
-// may first have to compile the generator, which takes minutes on a busy machine.
+// exportSchema returns the path of the shop's JSON Schema.
 func exportSchema(t *testing.T) string {
 	cmd := exec.CommandContext(t.Context(),
-		"go", "tool", "outboxgen", "export", "jsonschema", example+"outbox.yaml")
+		executable.Outboxgen(t, "."), "export", "jsonschema", example+"outbox.yaml")
 	cmd.Stderr = t.Output()
 	schema, err := cmd.Output()
 	check(t, err)
