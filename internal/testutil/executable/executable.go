@@ -3,7 +3,6 @@ package executable
 
 import (
 	"os/exec"
-	"path"
 	"path/filepath"
 	"testing"
 )
@@ -16,7 +15,7 @@ import (
 // command may still be writing that file of the build cache.
 func Build(t *testing.T, dir string, env []string, args ...string) string {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), path.Base(args[len(args)-1]))
+	program := filepath.Join(t.TempDir(), "program")
 	run := append([]string{"run", "-exec", `sh -c 'cp "$0" "$OUT"'`}, args...)
 
 	cmd := exec.CommandContext(t.Context(), "go", run...)
