@@ -14,7 +14,7 @@ import (
 
 // Version is the number of this release. Between releases, it is the next number with "-dev".
 // scripts/release.sh reads this line.
-const Version = "0.9.0"
+const Version = "0.10.0-dev"
 
 const versionHelp = `
 Prints the versions of outboxgen, the catalogue language and the Go toolchain that built it.
