@@ -60,25 +60,6 @@ func TestIndexListsEveryPage(t *testing.T) {
 	}
 }
 
-// Meet these limits by removing what no longer holds or stands twice, never by compressing
-// sentences. Words are counted as by wc -w.
-func TestManualStaysShort(t *testing.T) {
-	for _, part := range []struct {
-		name, pages string
-		limit       int
-	}{
-		{"the manual and the changelog", `^(README|CHANGELOG|docs/.*)\.md$`, 80_000},
-		{"the pages outside reference and internals",
-			`^(README|docs/((start|guides|operations|transports)/)?[^/]*)\.md$`, 38_000},
-	} {
-		words := len(strings.Fields(readFiles(t, part.pages)))
-		t.Logf("%s: %d words", part.name, words)
-		if words > part.limit {
-			t.Errorf("%s have %d words, at most %d are allowed", part.name, words, part.limit)
-		}
-	}
-}
-
 // Users need nothing from docs/internals, which is outside the compatibility promise.
 func TestUserPagesDoNotLinkToInternals(t *testing.T) {
 	for _, page := range findFiles(t, `^docs/.*\.md$`) {

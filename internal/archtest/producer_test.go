@@ -1,0 +1,65 @@
+package archtest
+
+import (
+	"regexp"
+	"slices"
+	"testing"
+	"testing/fstest"
+
+	"github.com/outboxgen/outboxgen/gen"
+)
+
+// producerCatalogue has the features that a service can use without having a handler.
+const producerCatalogue = `outboxgen: 1
+service: shop
+go: {package: events, dir: events}
+migrations: {dir: migrations, format: plain}
+events:
+  order.placed@1: {topic: orders, key: id, payload: {id: string}}
+  order.paid@1:
+    topic: orders
+    key: id
+    subject: id
+    payload: {id: string, email: {type: string, pii: true}}
+    reconcile: {table: orders, key: id, since: paid_at, within: 15m}
+relay: {retention: 72h}
+`
+
+func TestProducerImportsNoEngine(t *testing.T) {
+	for _, database := range []string{
+		"postgresql", "postgresql, driver: database/sql", "mysql", "sqlite",
+	} {
+		catalogue := producerCatalogue + "database: {engine: " + database + "}"
+		for _, name := range runtimeDependenciesOf(t, catalogue) {
+			if layer, _ := layerOf(t, name); layer >= engineLayer {
+				t.Errorf("%s: a service that only enqueues imports %s", database, name)
+			}
+		}
+	}
+}
+
+var runtimeImport = regexp.MustCompile(`"(` + root + `/runtime/[\w/]+)"`)
+
+// runtimeDependenciesOf generates a catalogue, and returns the packages of the runtime on which the
+// generated code depends.
+func runtimeDependenciesOf(t *testing.T, catalogue string) []string {
+	t.Helper()
+	result, err := gen.Generate(t.Context(), gen.Input{
+		File: "outbox.yaml", Data: []byte(catalogue), Dir: fstest.MapFS{},
+		ImportPath: func(dir string) (string, error) { return "shop.example/" + dir, nil },
+	})
+	if err != nil || result.Diagnostics.HasErrors() {
+		t.Fatalf("generate: %v %v", err, result.Diagnostics)
+	}
+
+	var imported []string
+	for _, f := range result.Plan.Files {
+		imported = append(imported, captures(runtimeImport, string(f.Data))...)
+	}
+	if len(imported) == 0 {
+		t.Fatal("the generated code imports no package of the runtime")
+	}
+
+	dependencies := goTool(t, append([]string{"list", "-deps"}, imported...)...)
+	return slices.DeleteFunc(dependencies, outsideRuntime)
+}
