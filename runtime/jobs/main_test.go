@@ -1,0 +1,9 @@
+package jobs
+
+import (
+	"testing"
+
+	"github.com/outboxgen/outboxgen/internal/testutil/leaks"
+)
+
+func TestMain(m *testing.M) { leaks.Main(m) }
