@@ -22,75 +22,44 @@ export GOFLAGS := $(BUILDFLAGS) $(filter-out $(BUILDFLAGS),$(shell go env GOFLAG
 export GOGC ?= 400
 endif
 
-# Tests often wait for a server, so more of them run at a time than there may be cores.
-JOBS ?= 4
-PARALLEL ?= 4
-
-# go caches test results by the code alone, but CI has to test the server that is there now.
-TESTFLAGS ?= $(if $(CI),-count=1)
-TIMEOUT ?= 10m
 FUZZTIME ?= 10s
 
-PACKAGES ?= work
-TESTENV = RACE='$(RACE)' GOTEST='-p $(JOBS) -parallel $(PARALLEL) -timeout $(TIMEOUT) $(TESTFLAGS)'
-TEST = $(TESTENV) '$(CURDIR)/scripts/test.sh'
-
-# The race detector needs a C compiler, and go says by CGO_ENABLED whether it found one.
-RACE_IF_POSSIBLE = $(if $(filter 1,$(shell go env CGO_ENABLED)),-race)
-
-# make test leaves out these packages, whose dependencies take minutes to compile.
-SLOW_TO_COMPILE := /(bench|examples|observe|publish/(sqs|pubsub))(/|$$)
-# These packages install outboxgen, or upgrade it.
-RELEASES := ./internal/integration/release/install ./internal/integration/release/upgrade
-IS_RELEASES := /release/(install|upgrade)$$
-# except leaves out the packages that match a regular expression, unless the user chose PACKAGES.
-except = $(if $(filter work,$(PACKAGES)),EXCEPT='$(1)')
+# TEST runs parts of the tests, which internal/integration/runner/parts.go lists. PACKAGES narrows them, RACE=-race adds
+# the race detector, and TESTFLAGS holds flags of the test binaries, such as -test.run=TestName.
+TEST = PACKAGES='$(PACKAGES)' RACE='$(RACE)' TESTFLAGS='$(TESTFLAGS)' scripts/test.sh
+parts = $$(go run ./internal/integration/runner -list $(1))
 
 # tool builds a program of the module in tools, and gives its path.
 tool = "$$(GOWORK=off go -C tools tool -n $(1))"
 
 .PHONY: help
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 # The targets run one after the other, even under make -j, so that the results of the tests come last.
 .NOTPARALLEL:
 
 .PHONY: test
 test: testdeps ## test the compiler, the runtime, and the SQL on real databases (PACKAGES=./gen/... RACE=-race)
-	@$(call except,$(SLOW_TO_COMPILE)) $(TEST) $(PACKAGES)
-	@echo "Left to make test-race: the race detector. Left to make test-releases: installing and upgrading. Left to"
-	@echo "make test-servers: brokers, crashes, slow cases, cloud and telemetry clients, the examples and the benchmarks."
+	@$(TEST) quick
 
 .PHONY: test-short
-test-short: override TESTFLAGS += -short
+test-short: override TESTFLAGS += -test.short
 test-short: ## run the part of make test that needs only Go
-	@CI= $(call except,$(SLOW_TO_COMPILE)) $(TEST) $(PACKAGES)
+	@CI= $(TEST) quick
 
-# The root module's part of the runtime needs no server and no broker's client, so it compiles quickly.
-# The publishers take longest, so they start first. The runtime's other modules join at full size.
-RACED = $$(GOWORK=off go list ./runtime/publish/... ./runtime/...)
-RACED += $(if $(filter full,$(OUTBOXGEN_TEST_SIZE)),github.com/outboxgen/outboxgen/runtime/...)
+# The quickest checks come first, so that most mistakes are reported early.
+.PHONY: check
+check: lint test ## check a change as CI does: also the race detector, the features, the simulator and the brokers
+	@$(TEST) check
 
-.PHONY: test-race
-test-race: RACE = $(RACE_IF_POSSIBLE)
-test-race: ## test the runtime in the root module with the race detector
-	@$(TEST) $(RACED)
+.PHONY: release-check
+release-check: testdeps ## run the tests that make check leaves out (PARTS="compiler upgrades" for some of them)
+	@$(TEST) $(or $(PARTS),$(call parts,release))
 
-.PHONY: test-slice
-test-slice: testdeps ## run one of the slices in scripts/slices.txt (SLICE=databases)
-	@$(TESTENV) FULL_SIZE_RACE=$(RACE_IF_POSSIBLE) scripts/slice.sh '$(SLICE)'
-
-test-race test-slice test-servers test-releases: TIMEOUT = 40m
-
-.PHONY: test-servers
-test-servers: testdeps-servers $(if $(filter work,$(PACKAGES)),test-race)
-test-servers: ## run every test except those of releases (needs Java 25, Maven 3.10, Node.js 26 and Python 3.15)
-	@TAGS=servers $(call except,$(IS_RELEASES)) $(TEST) $(PACKAGES)
-
-.PHONY: test-releases
-test-releases: testdeps-servers ## test installation, and upgrades from each release
-	@TAGS=servers $(TEST) $(RELEASES)
+.PHONY: versions
+versions: testdeps ## run the parts of make release-check that test each supported database and broker
+	@$(TEST) $(call parts,versions)
 
 # Without SEED, the seed is the current time. A run that fails prints the command that repeats its plan.
 .PHONY: test-faults
@@ -104,25 +73,9 @@ simulate: ## check the guarantees under random plans, in simulated time (PLANS=j
 	@cd internal/integration && go test -vet=off -tags synctests -count=1 -timeout 0 ./simulator \
 		-run 'TestSimulation/$(PLANS)' -seed $(or $(SEED),$$(date +%s)000) -seeds $(or $(SEEDS),100) -features '$(FEATURES)' $(SIMFLAGS)
 
-.PHONY: versions
-versions: TESTFLAGS = -count=1
-versions: TIMEOUT = 40m
-versions: ON_DATABASES = $(addprefix ./internal/integration/,database/postgres/... database/mysql compiler/migrations \
-	release/upgrade $(addprefix feature/,consumers endpoints erasure handlers jobs operate reconcile relay stores))
-versions: ## run the tests of SQL and migrations on each PostgreSQL from 14 to 18, and on MySQL 9, from conda-forge
-	@scripts/testdeps.sh all mysql9
-	@for version in 14 15 16 17 18; do \
-		echo "PostgreSQL $$version"; \
-		OUTBOXGEN_TEST_PROVIDER=testdeps OUTBOXGEN_TEST_POSTGRES_VERSION=$$version \
-			TAGS=servers $(TEST) $(ON_DATABASES) || exit 1; \
-	done
-	@echo "MySQL 9"
-	@OUTBOXGEN_TEST_PROVIDER=testdeps OUTBOXGEN_TEST_MYSQLD='$(CURDIR)/.testdeps/mysql9/bin/mysqld' \
-		OUTBOXGEN_TEST_MYSQL_FLAVOUR=MySQL TAGS=servers $(TEST) $(ON_DATABASES)
-
 .PHONY: stress
-stress: testdeps ## run make test five times under full CPU load (ROUNDS=20 for more)
-	@scripts/stress.sh $(or $(ROUNDS),5)
+stress: testdeps ## run make test five times under full CPU load (ROUNDS=1 TARGET=check)
+	@scripts/stress.sh $(or $(ROUNDS),5) $(or $(TARGET),test)
 
 # The default demo is a module of its own, which needs nothing but Go and compiles quickly: without optimisations
 # and debug information, SQLite and the NATS server take less than half the time, and are fast enough.
@@ -155,6 +108,10 @@ bench: testdeps ## measure outboxgen and its alternatives, and write bench/resul
 bench-quick: testdeps ## run shorter benchmarks and print the results (BENCHFLAGS="-only broker")
 	@$(BENCHDEPS)
 	@$(BENCH) -quick $(BENCHFLAGS)
+
+.PHONY: sizes
+sizes: ## print the sizes that the README and the manual quote
+	@go run ./internal/sizes
 
 .PHONY: generate
 generate: ## run go generate in every module
@@ -189,10 +146,6 @@ govulncheck: ## look for known vulnerabilities in the public modules (needs the 
 .PHONY: testdeps
 testdeps: ## install PostgreSQL and MySQL for the tests if they are missing
 	@scripts/testdeps.sh any-postgresql any-mysql
-
-.PHONY: testdeps-servers
-testdeps-servers: testdeps
-	@scripts/testdeps.sh mysql rabbitmq valkey moto kafka debezium schemathesis interop npm
 
 .PHONY: fuzz
 fuzz: ## run every fuzz test for FUZZTIME (10s)

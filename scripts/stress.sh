@@ -1,14 +1,13 @@
 #!/usr/bin/env bash
-# Runs make test several times while each processor is busy with something else: a test that depends on the speed of
+# Runs the tests several times while each processor is busy with something else: a test that depends on the speed of
 # the machine fails here sooner or later. It stops at the first round that fails.
 #
-#   scripts/stress.sh                          five rounds
-#   scripts/stress.sh 20                       twenty
-#   scripts/stress.sh 3 PACKAGES=./gen/...     further arguments are passed to make
+#   scripts/stress.sh 20 test                      twenty rounds of make test
+#   scripts/stress.sh 3 test PACKAGES=./gen/...    all arguments but the first are passed to make
 set -euo pipefail
 set -m # each job has a process group of its own, which can be killed as a whole
 
-rounds=${1:-5}
+rounds=${1:-}
 shift || true
 if ! [[ $rounds =~ ^[1-9][0-9]*$ ]]; then
 	echo "stress.sh: the number of rounds is \"$rounds\", want 1 or more" >&2
@@ -37,7 +36,7 @@ busy() {
 }
 
 tests() {
-	CI=true make --no-print-directory test TESTFLAGS=-count=1 "$@"
+	CI=true make --no-print-directory "$@"
 }
 
 for ((round = 1; round <= rounds; round++)); do

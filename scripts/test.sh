@@ -1,19 +1,15 @@
 #!/usr/bin/env bash
-# Runs go test with gotestsum. The tests declare their own tier; see docs/internals/testing.md.
+# Runs parts of the tests, one after the other, and prints their results with gotestsum. The Makefile calls it, and
+# describes PACKAGES, RACE and TESTFLAGS. internal/integration/runner/parts.go lists the parts.
 #
-#   TAGS=servers RACE=-race GOTEST=-count=1 EXCEPT=REGEXP scripts/test.sh PATTERN...
+#   scripts/test.sh PART...
 #
 # If TESTLOGS names a directory, the output of go test -json stays there, with the time of each test.
 set -euo pipefail
-root=$(cd "$(dirname "$0")/.." && pwd)
+cd "$(dirname "$0")/.."
+[ $# -gt 0 ] || { echo "test.sh: name a part" >&2; exit 2; }
 
-# SQLite is C translated to Go, and ten times slower when instrumented. Its callers are still checked.
-race=${RACE:+$RACE -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.org/libc=-race=false
-	-gcflags=github.com/ncruces/go-sqlite3-wasm/...=-race=false}
 export GORACE=${GORACE:-atexit_sleep_ms=0}
-
-# With the tag synctests, the Kafka client's locks let the simulator's clock advance.
-tags=synctests,${TAGS:-}
 
 # testcontainers does not read Docker's contexts, which Colima and others use.
 if [ -z "${DOCKER_HOST:-}" ] && [ "$(docker context show 2>/dev/null || echo default)" != default ]; then
@@ -27,21 +23,30 @@ fi
 # In CI, a test may skip only if scripts/skips.txt lists it.
 case ${CI:-} in
 '' | 0 | [Ff]alse | FALSE | [Nn]o | NO) skips= ;;
-*) skips=$root/scripts/skips.txt ;;
+*) skips=scripts/skips.txt ;;
 esac
 
 temp=$(mktemp -d)
 trap 'rm -rf "$temp"' EXIT
-events=$(mktemp "${TESTLOGS:-$temp}/events.XXXXXX")
-gotestsum=$(GOWORK=off go -C "$root/tools" tool -n gotestsum)
-packages=$(go list -find -tags "$tags" -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' "$@" |
-	grep -Ev "${EXCEPT:-^$}") || { echo "test.sh: this tier has no tests in $*" >&2; exit 1; }
+trap 'exit 130' INT
+GOWORK=off go -C tools build -o "$temp/" gotest.tools/gotestsum
+go build -o "$temp/" ./internal/integration/runner ./internal/testutil/checkskips
+read -ra flags <<<"${TESTFLAGS:-}"
 
-# Setting CI makes a test fail if its server does not start, where it would otherwise be skipped.
-# make lint runs vet.
-CI=true "$gotestsum" --format standard-quiet --hide-summary skipped --jsonfile "$events" \
-	--raw-command -- go test -json -vet=off -tags "$tags" $race ${GOTEST:-} $packages
+run_part() {
+	local events=${TESTLOGS:-$temp}/$1.json
+	"$temp/runner" -packages "${PACKAGES:-}" ${RACE:-} "$1" ${flags[@]+"${flags[@]}"} |
+		"$temp/gotestsum" --format standard-quiet --hide-summary skipped --jsonfile "$events" --raw-command -- cat ||
+		return
+	[ -z "$skips" ] || "$temp/checkskips" "$skips" <"$events" || return
 
-[ -z "$skips" ] || go -C "$root" run ./internal/testutil/checkskips "$skips" <"$events"
-echo "Slowest tests:"
-"$gotestsum" tool slowest --jsonfile "$events" --threshold 1s | sed -n 1,20p
+	echo "Slowest tests:"
+	"$temp/gotestsum" tool slowest --jsonfile "$events" --threshold 1s | sed -n 1,20p
+}
+
+# A failed part does not stop the others, because a long run should report every failure.
+failed=
+for part; do
+	run_part "$part" || failed+=" $part"
+done
+[ -z "$failed" ] || { echo "test.sh: these parts failed:$failed" >&2; exit 1; }

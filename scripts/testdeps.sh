@@ -2,11 +2,10 @@
 # Installs fixed versions of the test servers into .testdeps/, unless they are already there. PostgreSQL comes from
 # conda-forge and needs micromamba, mamba or conda. Apache Kafka needs Maven 3.10 and Java 25 or later.
 #
-#   scripts/testdeps.sh pg17             one major version
-#   scripts/testdeps.sh pg14 pg18        several
-#   scripts/testdeps.sh all              14 to 18
-#   scripts/testdeps.sh any-postgresql   17, unless the tests find another server; any-mysql does the same for MySQL
-#   scripts/testdeps.sh mysql            MySQL 8.4, from conda-forge; mysql9 for 9.6
+#   scripts/testdeps.sh pg18             one major version
+#   scripts/testdeps.sh pg14 pg15        several, from 14 to 18
+#   scripts/testdeps.sh any-postgresql   18, unless the tests find another server; any-mysql does the same for MySQL
+#   scripts/testdeps.sh mysql            MySQL 9.6, from conda-forge; mysql8 for 8.4
 #   scripts/testdeps.sh kafka            Apache Kafka's jars
 #   scripts/testdeps.sh debezium         the jars of Kafka Connect and Debezium
 #   scripts/testdeps.sh rabbitmq moto    RabbitMQ 4 and the SQS and SNS emulator, from conda-forge
@@ -18,7 +17,10 @@ set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
 dest=$root/.testdeps
-default_image=postgres:17-alpine # as in internal/testenv/postgresenv/docker.go
+[ ! -L "$dest" ] || dest=$(cd "$dest" && pwd -P) # .ci/install links it to a directory that clones share
+default_image=postgres:18-alpine # as in internal/testenv/postgresenv/docker.go
+names="pg14 to pg18, mysql, mysql8, kafka, debezium, rabbitmq, valkey, moto, schemathesis, interop, npm,"
+names+=" any-postgresql or any-mysql"
 
 fail() {
 	echo "testdeps.sh: $*" >&2
@@ -33,12 +35,12 @@ package() {
 	pg16) echo postgresql=16.14 ;;
 	pg17) echo postgresql=17.10 ;;
 	pg18) echo postgresql=18.6 ;;
-	mysql) echo mysql-server=8.4.2 ;;
-	mysql9) echo mysql-server=9.6.0 ;;
+	mysql8) echo mysql-server=8.4.2 ;;
+	mysql) echo mysql-server=9.6.0 ;;
 	rabbitmq) echo rabbitmq-server=4.2.5 ;;
 	valkey) echo valkey-server=9.1.0 ;;
 	moto) echo moto=5.1.22 ;;
-	*) fail "unknown server $1, want pg14, pg15, pg16, pg17, pg18, all, mysql, kafka, rabbitmq, valkey, moto, schemathesis, interop, npm, any-postgresql or any-mysql" ;;
+	*) fail "unknown server $1, want $names" ;;
 	esac
 }
 
@@ -95,13 +97,11 @@ install_jars() {
 		echo "testdeps.sh: $1 is already installed"
 		return
 	fi
-	if ! command -v mvn >/dev/null; then
-		if [ -n "${OUTBOXGEN_TEST_KAFKA_BROKERS:-}" ] || docker info >/dev/null 2>&1; then
-			echo "testdeps.sh: mvn is not on PATH; tests that need the $1 jars cannot run" >&2
-			return
-		fi
-		fail "mvn is not on PATH; install Maven 3.10 and Java 25 or later"
+	if ! command -v mvn >/dev/null && { [ -n "${OUTBOXGEN_TEST_KAFKA_BROKERS:-}" ] || docker info >/dev/null 2>&1; }; then
+		echo "testdeps.sh: mvn is not on PATH; tests that need the $1 jars cannot run" >&2
+		return
 	fi
+	"$root/scripts/languages.sh" java mvn
 	rm -rf -- "$prefix"
 	mkdir -p "$prefix"
 	cp "$pom" "$prefix/pom.xml"
@@ -117,7 +117,8 @@ install_python() {
 	local pins=$root/scripts/$1.txt prefix=$dest/$1 content
 	content="$(cat "$pins") in $prefix"
 	if [ "$(cat "$prefix/PACKAGE" 2>/dev/null || true)" != "$content" ]; then
-		python3 -m venv --clear "$prefix" || fail "install Python 3.15 or later with venv"
+		"$root/scripts/languages.sh" python3
+		python3 -m venv --clear "$prefix" || fail "Python cannot create a virtual environment"
 		"$prefix/bin/pip" install --quiet --no-compile --disable-pip-version-check --requirement "$pins" </dev/null ||
 			fail "pip cannot install $1"
 		echo "$content" >"$prefix/PACKAGE"
@@ -129,9 +130,10 @@ install_python() {
 install_npm() {
 	local pins=$root/scripts/npm.txt prefix=$dest/npm
 	if ! cmp -s "$pins" "$prefix/PACKAGE"; then
+		"$root/scripts/languages.sh" node
 		mkdir -p "$prefix"
 		xargs npm install --prefix "$prefix" --loglevel error --ignore-scripts --no-audit --no-fund <"$pins" ||
-			fail "npm cannot install the packages; it needs Node.js 26 or later"
+			fail "npm cannot install the packages"
 		cp "$pins" "$prefix/PACKAGE"
 	fi
 	echo "testdeps.sh: the npm packages are installed"
@@ -173,16 +175,15 @@ provide() {
 	status=1
 }
 
-[ $# -gt 0 ] || fail "say which server: pg14, pg15, pg16, pg17, pg18, all, mysql, kafka, rabbitmq, valkey, moto, schemathesis, interop, npm, any-postgresql or any-mysql"
+[ $# -gt 0 ] || fail "say which server: $names"
 for name in "$@"; do
 	case $name in
-	all) for each in pg14 pg15 pg16 pg17 pg18; do install "$each"; done ;;
 	kafka | debezium) install_jars "$name" ;;
 	schemathesis | interop) install_python "$name" ;;
-	mysql) [ -n "${OUTBOXGEN_TEST_MYSQL_DSN:-}" ] || provide mysql mysql:8.4 "MySQL is missing. Set OUTBOXGEN_TEST_MYSQL_DSN" ;;
+	mysql) [ -n "${OUTBOXGEN_TEST_MYSQL_DSN:-}" ] || provide mysql mysql:9.6 "MySQL is missing. Set OUTBOXGEN_TEST_MYSQL_DSN" ;;
 	npm) install_npm ;;
-	any-postgresql) have_postgres || provide pg17 "${OUTBOXGEN_TEST_POSTGRES_IMAGE:-$default_image}" \
-		"PostgreSQL is missing. Run apt-get install postgresql, or brew install postgresql@17" ;;
+	any-postgresql) have_postgres || provide pg18 "${OUTBOXGEN_TEST_POSTGRES_IMAGE:-$default_image}" \
+		"PostgreSQL is missing. Run apt-get install postgresql, or brew install postgresql@18" ;;
 	any-mysql) have_mysql || provide mysql mariadb:10.11 \
 		"MariaDB or MySQL is missing. Run apt-get install mariadb-server, or brew install mariadb" ;;
 	*) install "$name" ;;

@@ -5,7 +5,12 @@ on:
     branches: [main]
   pull_request:
   schedule:
+    - cron: "43 2 * * 1-6"
     - cron: "43 2 * * 0" # at full size
+  workflow_dispatch:
+
+env:
+  OUTBOXGEN_TEST_SIZE: ${{ github.event.schedule == '43 2 * * 0' && 'full' || '' }}
 
 permissions:
   contents: read
@@ -15,43 +20,49 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  stage:
-    strategy:
-      fail-fast: false
-      matrix:
-        stage: [gate, databases, handlers, transports, simulation, sweep, engines, compiler, installation, upgrades]
-    env:
-      OUTBOXGEN_TEST_SIZE: ${{ github.event_name == 'schedule' && 'full' || '' }}
-      OUTBOXGEN_TEST_TURN: all # the jobs run side by side, so they have time for every server
+  check:
     runs-on: ubuntu-latest
     timeout-minutes: 150
-    # .ci/run installs the servers from Debian's packages, as root.
-    container:
+    # .ci/run installs the servers as root. Debian 12 has the oldest MariaDB, RabbitMQ and Redis that outboxgen supports.
+    container: &debian
       image: golang:1.27-bookworm
       options: --init # reaps the servers that tests kill
-    steps:
+    env:
+      ARGUMENTS: check
+    steps: &steps
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # the tests build the previous release
           persist-credentials: false
       # The checkout belongs to the runner's user, and some tests ignore git's global settings.
       - run: git config --system --add safe.directory '*'
-      - uses: mamba-org/setup-micromamba@v2 # for scripts/testdeps.sh
+      - uses: mamba-org/setup-micromamba@v2 # for .ci/install and scripts/testdeps.sh
         with:
           init-shell: none
-      - name: Install the languages of the test clients, which are older in Debian
-        run: |
-          micromamba create --yes --prefix /opt/languages --channel conda-forge python=3.15 openjdk=25 maven nodejs=26
-          echo /opt/languages/bin >>"$GITHUB_PATH"
       - uses: actions/cache@v4
         with:
           path: |
             ~/.cache/go-build
             ~/.cache/staticcheck
             /go/pkg/mod
-          key: go-${{ matrix.stage }}-${{ hashFiles('**/go.sum') }}
-          restore-keys: go-${{ matrix.stage }}-
-      - run: .ci/run ${{ matrix.stage }}
+          key: go-${{ env.ARGUMENTS }}-${{ hashFiles('**/go.sum') }}
+          restore-keys: go-${{ env.ARGUMENTS }}-
+      - run: xargs .ci/run <<<"$ARGUMENTS"
+        shell: bash
+
+  release-check:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [engines, faults, transports, compiler, examples, installation, upgrades,
+          postgresql-14, postgresql-15, postgresql-16, postgresql-17, postgresql-18, mysql-8, mysql-9, other-brokers]
+    runs-on: ubuntu-latest
+    timeout-minutes: 150
+    container: *debian
+    env:
+      ARGUMENTS: release-check PARTS=${{ matrix.part }}
+    steps: *steps
 
   # These jobs run as an ordinary user, on machines like those of contributors and users.
   machine:

@@ -21,7 +21,7 @@
 // # Docker
 //
 // OUTBOXGEN_TEST_POSTGRES_IMAGE names an image that runs postgres and honours POSTGRES_PASSWORD;
-// the default is postgres:17-alpine. Without a registry, scripts/docker-image.sh builds
+// the default is postgres:18-alpine. Without a registry, scripts/docker-image.sh builds
 // outboxgen-postgres:local. Set TESTCONTAINERS_RYUK_DISABLED=true if the clean-up image cannot be
 // pulled, and TESTCONTAINERS_HOST_OVERRIDE=127.0.0.1 inside a container that shares the host's
 // network.

@@ -21,12 +21,9 @@ func init() {
 }
 
 // The faults mostly wait, so the brokers' suites run in parallel.
-func TestServersFaultsOnRabbitMQ3(t *testing.T) { testRabbitMQ(t, rabbitmqenv.System) }
-func TestServersFaultsOnRabbitMQ4(t *testing.T) { testRabbitMQ(t, rabbitmqenv.Testdeps) }
-
-func testRabbitMQ(t *testing.T, build rabbitmqenv.Build) {
+func TestServersFaultsOnRabbitMQ(t *testing.T) {
 	t.Parallel()
-	b := rabbitBroker{rabbitmqenv.New(t, build)}
+	b := rabbitBroker{rabbitmqenv.New(t, rabbitmqenv.Default())}
 	for _, name := range []string{durable, "audit"} {
 		must(t, outboxrabbitmq.EnsureQueue(t.Context(), b.direct(),
 			wired.Queue{Name: name, Topics: []string{"things"}}))

@@ -26,31 +26,24 @@ func init() {
 }
 
 func TestServersFaultsOnRedis(t *testing.T) {
-	onRedisBuilds(t, func(t *testing.T, build redisenv.Build) {
-		server := redisenv.New(t, build, redisenv.SurvivesKill)
-		admin := redis.NewClient(&redis.Options{Addr: server.Address(), ReadTimeout: patience})
-		b := singleRedis{openRedis(t, server.URL(), admin), server}
-		runWithReplicas(t, func(*world) broker { return b })
-	})
+	t.Parallel()
+	build := redisenv.Default()
+	server := redisenv.New(t, build, redisenv.SurvivesKill)
+	admin := redis.NewClient(&redis.Options{Addr: server.Address(), ReadTimeout: patience})
+	b := singleRedis{openRedis(t, server.URL(), admin), server}
+	runWithReplicas(t, func(*world) broker { return b })
 }
 
 func TestServersFaultsOnRedisWithSentinel(t *testing.T) {
-	onRedisBuilds(t, func(t *testing.T, build redisenv.Build) {
-		servers := redisenv.NewWatched(t, build)
-		admin := redis.NewFailoverClient(&redis.FailoverOptions{
-			MasterName: redisenv.MasterName, SentinelAddrs: []string{servers.Sentinel.Address()},
-			ReadTimeout: patience,
-		})
-		b := watchedRedis{openRedis(t, servers.URL(), admin), servers}
-		runWithReplicas(t, func(*world) broker { return b })
-	})
-}
-
-func onRedisBuilds(t *testing.T, test func(*testing.T, redisenv.Build)) {
 	t.Parallel()
-	for _, build := range redisenv.InTurn() {
-		t.Run(string(build), func(t *testing.T) { test(t, build) })
-	}
+	build := redisenv.Default()
+	servers := redisenv.NewWatched(t, build)
+	admin := redis.NewFailoverClient(&redis.FailoverOptions{
+		MasterName: redisenv.MasterName, SentinelAddrs: []string{servers.Sentinel.Address()},
+		ReadTimeout: patience,
+	})
+	b := watchedRedis{openRedis(t, servers.URL(), admin), servers}
+	runWithReplicas(t, func(*world) broker { return b })
 }
 
 // singleRedis is a server that the processes reach through proxies.

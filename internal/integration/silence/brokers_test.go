@@ -129,7 +129,7 @@ func onRabbitMQ(t *testing.T) broker {
 }
 
 func onRedis(t *testing.T) broker {
-	proxy := distant(t, redisenv.New(t, redisenv.InTurn()[0]).Address())
+	proxy := distant(t, redisenv.New(t, redisenv.Default()).Address())
 	return broker{
 		network: network{proxy}, variables: []string{"REDIS_URL=redis://" + proxy.Address()},
 		fromEnv: func() transport.Transport {

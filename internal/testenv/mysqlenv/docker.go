@@ -12,7 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testenv/images"
 )
 
-var imageOf = map[Flavour]string{MariaDB: "mariadb:10.11", MySQL: "mysql:8.4"}
+var imageOf = map[Flavour]string{MariaDB: "mariadb:10.11", MySQL: "mysql:9.6"}
 
 func startContainer(ctx context.Context, cfg Config) (*Server, error) {
 	const exposed = "3306/tcp"

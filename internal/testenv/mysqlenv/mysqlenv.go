@@ -17,6 +17,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/outboxgen/outboxgen/internal/testenv/suite"
 )
 
 // Flavour is a kind of server.
@@ -71,13 +73,25 @@ func Open(t testing.TB, params ...string) *sql.DB {
 	return New(t).Open(t, params...)
 }
 
+// use skips one of our own tests under -short, and otherwise logs the flavour that it runs on.
+func use(t testing.TB, f Flavour) {
+	t.Helper()
+	if suite.Own() {
+		suite.Needs(t, string(f))
+		t.Logf("the server is %s", f)
+	}
+}
+
 var shared sync.Map // Flavour to func() (*Server, error)
 
-// Shared returns the test binary's server of a flavour. Tests must not stop or reconfigure it.
+// Shared returns the server of a flavour that tests share. Tests must not stop or reconfigure it.
 func Shared(t testing.TB, f Flavour) *Server {
 	t.Helper()
 	use(t, f)
 	start, _ := shared.LoadOrStore(f, sync.OnceValues(func() (*Server, error) {
+		if os.Getenv(f.sharedVariable()) != "" {
+			return connectNamed(context.Background(), f, f.sharedVariable())
+		}
 		return Start(context.Background(), Config{Flavour: f})
 	}))
 	s, err := start.(func() (*Server, error))()

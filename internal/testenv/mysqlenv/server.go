@@ -99,7 +99,7 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("mysqlenv: unknown flavour %q, want MariaDB or MySQL", cfg.Flavour)
 	}
 	if name := cfg.Flavour.variable(); os.Getenv(name) != "" {
-		s, err := connectNamed(ctx, cfg.Flavour)
+		s, err := connectNamed(ctx, cfg.Flavour, name)
 		if err != nil {
 			return nil, fmt.Errorf("mysqlenv: %s: %w", name, err)
 		}
@@ -125,13 +125,14 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	return s, nil
 }
 
-func connectNamed(ctx context.Context, f Flavour) (*Server, error) {
-	admin, err := mysql.ParseDSN(os.Getenv(f.variable()))
+// connectNamed connects to the server whose DSN is in an environment variable.
+func connectNamed(ctx context.Context, f Flavour, variable string) (*Server, error) {
+	admin, err := mysql.ParseDSN(os.Getenv(variable))
 	if err != nil {
 		return nil, err
 	}
 	s := &Server{Flavour: f, admin: admin, release: func() error { return nil }}
-	return s, s.connect(ctx, "named by "+f.variable())
+	return s, s.connect(ctx, "named by "+variable)
 }
 
 // connect makes one attempt to open s.Admin.

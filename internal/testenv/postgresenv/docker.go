@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	defaultImage = "postgres:17-alpine"
+	defaultImage = "postgres:18-alpine"
 
 	postgresPort = "5432/tcp"
 

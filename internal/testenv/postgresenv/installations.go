@@ -47,7 +47,12 @@ func testdepsInstallations() []string {
 	if err != nil {
 		return nil
 	}
-	complete, _ := filepath.Glob(filepath.Join(root, ".testdeps", "pg*", "PACKAGE"))
+	// The directory can be a link out of a clone that the server's user may not enter.
+	dir, err := filepath.EvalSymlinks(filepath.Join(root, ".testdeps"))
+	if err != nil {
+		return nil
+	}
+	complete, _ := filepath.Glob(filepath.Join(dir, "pg*", "PACKAGE"))
 	var found []string
 	for _, file := range complete {
 		found = append(found, filepath.Join(filepath.Dir(file), "bin"))

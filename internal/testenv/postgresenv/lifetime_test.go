@@ -206,7 +206,7 @@ func TestServerEndsWithAProgramThatIsKilled(t *testing.T) {
 	t.Parallel()
 	privateInstallations(t)
 	cmd, url := startHelper(t, "wait")
-	server, err := connectURL(t.Context(), url)
+	server, err := connectURL(t.Context(), envURL, url)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -235,7 +235,7 @@ func TestServerEndsWithAProgramThatForgetsIt(t *testing.T) {
 		}
 		return nil
 	})
-	if server, err := connectURL(t.Context(), url); err == nil {
+	if server, err := connectURL(t.Context(), envURL, url); err == nil {
 		t.Errorf("%s still answers", server.Source)
 	}
 }

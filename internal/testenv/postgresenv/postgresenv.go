@@ -13,7 +13,6 @@ import (
 	"errors"
 	"os"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -82,9 +81,9 @@ func newCopy(t testing.TB, template string) Database {
 	return db
 }
 
-// Shared returns the server of this test binary, which it starts at the first call. The server runs
-// until the binary ends: do not stop it. A test that wants to stop or configure a server calls
-// [Start].
+// Shared returns the server that tests share. Unless [StartShared] has started one for several
+// binaries, the first call starts a server that runs until this binary ends. Do not stop it. A
+// test that wants to stop or configure a server calls [Start].
 func Shared(t testing.TB) *Server {
 	t.Helper()
 	suite.Needs(t, "PostgreSQL")
@@ -94,16 +93,6 @@ func Shared(t testing.TB) *Server {
 	}
 	return server
 }
-
-// sharedConnections is the shared server's limit on connections. Parallel tests share the limit,
-// and all their pools may be full at once. The largest test has nine processes with about 18
-// connections each, and four tests run at a time.
-const sharedConnections = "1000"
-
-var sharedServer = sync.OnceValues(func() (*Server, error) {
-	return Start(context.Background(),
-		Config{Settings: map[string]string{"max_connections": sharedConnections}})
-})
 
 // giveUp skips the test if only a server is missing and none is required, and fails it otherwise.
 func giveUp(t testing.TB, err error, ci bool) {

@@ -25,7 +25,7 @@ func providers(getenv func(string) string) []provider {
 	version := getenv(envVersion)
 	return []provider{
 		{"url", func(ctx context.Context, _ Config) (*Server, error) {
-			return connectURL(ctx, getenv(envURL))
+			return connectURL(ctx, envURL, getenv(envURL))
 		}},
 		{"docker", func(ctx context.Context, cfg Config) (*Server, error) {
 			return startDocker(ctx, cfg, getenv(envImage), version)
@@ -105,7 +105,7 @@ func (e *UnavailableError) Error() string {
 		"=postgres://user:password@host:port/database   (a role that may create databases)\n" +
 		"  start Docker; the image is " + defaultImage + ", or what " + envImage + " names\n" +
 		"  install PostgreSQL 14 or newer, for example: apt-get install postgresql\n" +
-		"  scripts/testdeps.sh pg17   (needs micromamba, mamba or conda)\n")
+		"  scripts/testdeps.sh pg18   (needs micromamba, mamba or conda)\n")
 	return b.String()
 }
 

@@ -94,7 +94,7 @@ func TestErrorNamesEveryRefusalAndTheWaysToMendIt(t *testing.T) {
 	}
 	for _, want := range []string{
 		"docker:   no daemon", "local:    two\n            lines", envURL, envImage,
-		"apt-get install postgresql", "scripts/testdeps.sh pg17",
+		"apt-get install postgresql", "scripts/testdeps.sh pg18",
 	} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("error lacks %q:\n%v", want, err)

@@ -110,7 +110,7 @@ func TestServerHasTheSettingsAskedFor(t *testing.T) {
 func TestURLNamesAServerThatIsLeftRunning(t *testing.T) {
 	t.Parallel()
 	running := startPrivate(t, Config{})
-	named, err := connectURL(t.Context(), running.admin.String())
+	named, err := connectURL(t.Context(), envURL, running.admin.String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func privateInstallations(t *testing.T) []string {
 		source := Shared(t).Source
 		if isCI(os.Getenv("CI")) {
 			t.Fatalf("no PostgreSQL binaries on this machine, and CI is set: run "+
-				"scripts/testdeps.sh pg17; other tests use %s", source)
+				"scripts/testdeps.sh pg18; other tests use %s", source)
 		}
 		t.Skipf("no PostgreSQL binaries on this machine; the tests use %s", source)
 	}

@@ -2,6 +2,7 @@
 package rabbitmqenv
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -27,6 +28,9 @@ const (
 	// Testdeps is version 4, from scripts/testdeps.sh rabbitmq.
 	Testdeps Build = "testdeps"
 )
+
+// Default returns the build that OUTBOXGEN_TEST_RABBITMQ names, or else the newer one.
+func Default() Build { return cmp.Or(Build(os.Getenv("OUTBOXGEN_TEST_RABBITMQ")), Testdeps) }
 
 const (
 	// User and Password are the administrator's credentials.

@@ -4,6 +4,7 @@ package redisenv
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/testenv/process"
-	"github.com/outboxgen/outboxgen/internal/testenv/suite"
 	"github.com/outboxgen/outboxgen/internal/testenv/tempdir"
 )
 
@@ -32,8 +32,8 @@ const (
 	Valkey Build = "Valkey"
 )
 
-// InTurn returns the builds that this run tests.
-func InTurn() []Build { return suite.InTurn(Redis, Valkey) }
+// Default returns the build that OUTBOXGEN_TEST_REDIS names, or else Redis.
+func Default() Build { return cmp.Or(Build(os.Getenv("OUTBOXGEN_TEST_REDIS")), Redis) }
 
 // ErrUnavailable reports that a build is not installed.
 var ErrUnavailable = errors.New("the server is not installed; install the redis-server package " +

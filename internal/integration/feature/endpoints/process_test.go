@@ -18,7 +18,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -32,7 +31,7 @@ func TestMain(m *testing.M) {
 	if a := os.Args; len(a) == 6 && a[1] == "framework" {
 		log.Fatal(serveFramework(a[2], a[3], a[4], a[5]))
 	}
-	mysqlenv.RunOnBothFlavours(m)
+	m.Run()
 }
 
 var quickJobs = jobs.Config{Lease: 2 * time.Second, PollInterval: 50 * time.Millisecond}

@@ -5,7 +5,7 @@ package handlers_test
 import (
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
+	"github.com/outboxgen/outboxgen/internal/testutil/leaks"
 )
 
-func TestMain(m *testing.M) { mysqlenv.RunOnBothFlavours(m) }
+func TestMain(m *testing.M) { leaks.Main(m) }

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
-	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/leaks"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 )
@@ -47,7 +47,7 @@ func TestMain(m *testing.M) {
 	if url := os.Getenv(envURL); url != "" {
 		workerProcess(url, os.Getenv(envMode))
 	}
-	mysqlenv.RunOnBothFlavours(m)
+	leaks.Main(m)
 }
 
 // workerProcess runs the work command until it is stopped or its parent exits. In the modes "hang"

@@ -23,8 +23,9 @@ import (
 
 func TestServersConsumersPassAnUnavailableStore(t *testing.T) {
 	t.Parallel()
+	rabbit := rabbitmqenv.New(t, rabbitmqenv.Default())
 	testCarriers(t, map[string]carrier{
-		"RabbitMQ": {connect: useRabbitMQ(rabbitmqenv.New(t, rabbitmqenv.System)), waiting: 1900},
+		"RabbitMQ": {connect: useRabbitMQ(rabbit), waiting: 1900},
 		"Redis":    {connect: useRedis, waiting: 1900},
 		"SQS":      {connect: useSQS(motoenv.New(t)), waiting: 100}, // the emulator is slow
 		"PubSub":   {connect: usePubSub, waiting: 1900},
@@ -46,7 +47,7 @@ func useRabbitMQ(node *rabbitmqenv.Server) func(*world) func(*service.Config) {
 }
 
 func useRedis(w *world) func(*service.Config) {
-	url := redisenv.New(w.T, redisenv.InTurn()[0]).URL()
+	url := redisenv.New(w.T, redisenv.Default()).URL()
 	return func(c *service.Config) {
 		c.Transport = outboxredis.NewTransport(url, outboxredis.TransportConfig{})
 	}

@@ -131,7 +131,7 @@ func startPubSub(t *testing.T) broker {
 }
 
 func startRabbitMQ(t *testing.T) broker {
-	node := rabbitmqenv.New(t, rabbitmqenv.System)
+	node := rabbitmqenv.New(t, rabbitmqenv.Default())
 	open := func() transport.Transport {
 		return outboxrabbitmq.NewTransport(outboxrabbitmq.Server{
 			URLs: []string{rabbitmqenv.URL(node.Address())}, ManagementURL: node.ManagementURL(),
@@ -161,7 +161,7 @@ func startRabbitMQ(t *testing.T) broker {
 }
 
 func startRedis(t *testing.T) broker {
-	server := redisenv.New(t, redisenv.InTurn()[0])
+	server := redisenv.New(t, redisenv.Default())
 	admin := redis.NewClient(
 		&redis.Options{Addr: server.Address(), ReadTimeout: eventually.Patience})
 	t.Cleanup(func() { _ = admin.Close() })

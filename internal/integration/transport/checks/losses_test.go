@@ -52,7 +52,7 @@ type lossyBroker struct {
 }
 
 func lossyRedis(t *testing.T, name, safe, lossy string) lossyBroker {
-	server := redisenv.New(t, redisenv.InTurn()[0])
+	server := redisenv.New(t, redisenv.Default())
 	admin := redis.NewClient(
 		&redis.Options{Addr: server.Address(), ReadTimeout: eventually.Patience})
 	t.Cleanup(func() { _ = admin.Close() })
@@ -137,7 +137,7 @@ func lossyKafka(t *testing.T) lossyBroker {
 
 // lossyRabbitMQ has no management URL, so the relay has to find the setting through AMQP.
 func lossyRabbitMQ(t *testing.T) lossyBroker {
-	node := rabbitmqenv.New(t, rabbitmqenv.System)
+	node := rabbitmqenv.New(t, rabbitmqenv.Default())
 	server := outboxrabbitmq.Server{URLs: []string{rabbitmqenv.URL(node.Address())}}
 	call := func(method, path, body string) {
 		_, err := node.API(t.Context(), method, path, body)

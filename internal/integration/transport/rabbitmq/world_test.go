@@ -15,7 +15,6 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/rabbitmqenv"
-	"github.com/outboxgen/outboxgen/internal/testenv/suite"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
@@ -28,31 +27,29 @@ import (
 
 const topic = conformance.Topic
 
-// TestServersRabbitMQ starts one server per version. Each test has its own virtual host.
+// TestServersRabbitMQ starts one server. Each test has its own virtual host.
 func TestServersRabbitMQ(t *testing.T) {
-	for _, build := range suite.InTurn(rabbitmqenv.System, rabbitmqenv.Testdeps) {
-		files := newSecretFiles(t)
-		t.Run(string(build), func(t *testing.T) {
+	files := newSecretFiles(t)
+	t.Run(string(rabbitmqenv.Default()), func(t *testing.T) {
+		t.Parallel()
+		node := rabbitmqenv.New(t, rabbitmqenv.Default())
+		// These affect the whole node, so they run first and alone.
+		t.Run("ConfirmedMessagesSurviveAKill", func(t *testing.T) { testKill(open(t, node)) })
+		t.Run("AlarmStopsOnlyPublishers", func(t *testing.T) { testAlarm(open(t, node)) })
+		t.Run("TimeoutKeepsOrder", func(t *testing.T) { testConsumerTimeout(open(t, node)) })
+		t.Run("Publisher", func(t *testing.T) { testPublisherConformance(t, node) })
+		t.Run("Subscriber", func(t *testing.T) { testSubscriberConformance(t, node) })
+		t.Run("RotatedSecretsAreUsed", func(t *testing.T) {
 			t.Parallel()
-			node := rabbitmqenv.New(t, build)
-			// These affect the whole node, so they run first and alone.
-			t.Run("ConfirmedMessagesSurviveAKill", func(t *testing.T) { testKill(open(t, node)) })
-			t.Run("AlarmStopsOnlyPublishers", func(t *testing.T) { testAlarm(open(t, node)) })
-			t.Run("TimeoutKeepsOrder", func(t *testing.T) { testConsumerTimeout(open(t, node)) })
-			t.Run("Publisher", func(t *testing.T) { testPublisherConformance(t, node) })
-			t.Run("Subscriber", func(t *testing.T) { testSubscriberConformance(t, node) })
-			t.Run("RotatedSecretsAreUsed", func(t *testing.T) {
-				t.Parallel()
-				testRotation(open(t, node), files)
-			})
-			for name, test := range tests {
-				t.Run(name, func(t *testing.T) {
-					t.Parallel()
-					test(open(t, node))
-				})
-			}
+			testRotation(open(t, node), files)
 		})
-	}
+		for name, test := range tests {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				test(open(t, node))
+			})
+		}
+	})
 }
 
 var tests = map[string]func(*world){

@@ -12,43 +12,43 @@ import (
 )
 
 func TestServersEventsFollowAStreamToAnotherNode(t *testing.T) {
-	onEachBuild(t, func(t *testing.T, build redisenv.Build) {
-		nodes := redisenv.NewCluster(t, build)
-		w := &world{T: t}
-		w.use(nodes[1].URL(), outboxredis.TransportConfig{})
-		r := w.start(w.subscribe())
-		w.publish("a")
-		w.wantHandled(r, "a")
+	t.Parallel()
+	build := redisenv.Default()
+	nodes := redisenv.NewCluster(t, build)
+	w := &world{T: t}
+	w.use(nodes[1].URL(), outboxredis.TransportConfig{})
+	r := w.start(w.subscribe())
+	w.publish("a")
+	w.wantHandled(r, "a")
 
-		moveSlot(t, nodes)
-		w.publishEventually("b")
-		w.wantHandled(r, "a", "b")
-		wantNoText(t, r.logged(), "lost")
+	moveSlot(t, nodes)
+	w.publishEventually("b")
+	w.wantHandled(r, "a", "b")
+	wantNoText(t, r.logged(), "lost")
 
-		for _, node := range nodes {
-			check(t, connect(t, node).ConfigSet(t.Context(), "appendonly", "no").Err())
-		}
-		wantText(t, w.findings(), "problem the node 127.0.0.1:", "appendonly no")
-	})
+	for _, node := range nodes {
+		check(t, connect(t, node).ConfigSet(t.Context(), "appendonly", "no").Err())
+	}
+	wantText(t, w.findings(), "problem the node 127.0.0.1:", "appendonly no")
 }
 
 func TestServersEventsFollowAFailoverInACluster(t *testing.T) {
-	onEachBuild(t, func(t *testing.T, build redisenv.Build) {
-		nodes := redisenv.NewCluster(t, build)
-		_, owner := slotOf(t, nodes)
-		primary, standby := nodes[owner], redisenv.AddReplica(t, build, nodes, owner)
-		w := &world{T: t, admin: connect(t, standby)}
-		w.use(primary.URL(), outboxredis.TransportConfig{Replicas: 1})
-		r := w.start(w.subscribe())
-		w.publishEventually("a")
-		w.wantHandled(r, "a")
+	t.Parallel()
+	build := redisenv.Default()
+	nodes := redisenv.NewCluster(t, build)
+	_, owner := slotOf(t, nodes)
+	primary, standby := nodes[owner], redisenv.AddReplica(t, build, nodes, owner)
+	w := &world{T: t, admin: connect(t, standby)}
+	w.use(primary.URL(), outboxredis.TransportConfig{Replicas: 1})
+	r := w.start(w.subscribe())
+	w.publishEventually("a")
+	w.wantHandled(r, "a")
 
-		primary.Kill()
-		w.do("cluster", "failover", "takeover")
-		check(t, primary.Restart(t.Context()))
-		w.publishEventually("b")
-		w.wantHandled(r, "a", "b")
-	})
+	primary.Kill()
+	w.do("cluster", "failover", "takeover")
+	check(t, primary.Restart(t.Context()))
+	w.publishEventually("b")
+	w.wantHandled(r, "a", "b")
 }
 
 // slotOf returns the topic's hash slot, and the index of the node that has it at first.

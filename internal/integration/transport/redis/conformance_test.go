@@ -22,14 +22,14 @@ import (
 func (w *world) restart() { check(w.T, w.server.Restart(w.Context())) }
 
 func TestServersPublisherConformance(t *testing.T) {
-	onEachBuild(t, func(t *testing.T, build redisenv.Build) {
-		transporttest.TestPublisher(t, func(t *testing.T) conformance.PublisherHarness {
-			w := open(t, build, "proto-max-bulk-len 1mb", redisenv.SurvivesKill)
-			return conformance.PublisherHarness{
-				Publisher: w.publisher, MaxBytes: 1 << 20, Receive: w.receiver(),
-				Stop: w.server.Kill, Restart: w.restart,
-			}
-		})
+	t.Parallel()
+	build := redisenv.Default()
+	transporttest.TestPublisher(t, func(t *testing.T) conformance.PublisherHarness {
+		w := open(t, build, "proto-max-bulk-len 1mb", redisenv.SurvivesKill)
+		return conformance.PublisherHarness{
+			Publisher: w.publisher, MaxBytes: 1 << 20, Receive: w.receiver(),
+			Stop: w.server.Kill, Restart: w.restart,
+		}
 	})
 }
 
@@ -59,12 +59,12 @@ func (w *world) receiver() func(context.Context, int) ([]outbox.Message, error) 
 }
 
 func TestServersSubscriberConformance(t *testing.T) {
-	onEachBuild(t, func(t *testing.T, build redisenv.Build) {
-		conformance.TestSubscriber(t,
-			func(t *testing.T, ackWait time.Duration) conformance.SubscriberHarness {
-				return open(t, build, redisenv.SurvivesKill).subscriberHarness(ackWait)
-			})
-	})
+	t.Parallel()
+	build := redisenv.Default()
+	conformance.TestSubscriber(t,
+		func(t *testing.T, ackWait time.Duration) conformance.SubscriberHarness {
+			return open(t, build, redisenv.SurvivesKill).subscriberHarness(ackWait)
+		})
 }
 
 func (w *world) subscriberHarness(ackWait time.Duration) conformance.SubscriberHarness {
@@ -112,29 +112,29 @@ func (w *world) member(
 }
 
 func TestServersTransportConformance(t *testing.T) {
-	onEachBuild(t, func(t *testing.T, build redisenv.Build) {
-		server := redisenv.New(t, build, userWithListedRights("shop.*"))
-		as := func(password string) transport.Transport {
-			url := "redis://shop:" + password + "@" + server.Address()
-			return outboxredis.NewTransport(url, outboxredis.TransportConfig{})
-		}
-		conformance.TestTransport(t, conformance.TransportHarness{
-			Open:  func() transport.Transport { return as(password) },
-			Names: func() []string { return names(t, server) }, WantNames: wantNames,
-			Unauthenticated: as, Stop: server.Kill,
-		})
+	t.Parallel()
+	build := redisenv.Default()
+	server := redisenv.New(t, build, userWithListedRights("shop.*"))
+	as := func(password string) transport.Transport {
+		url := "redis://shop:" + password + "@" + server.Address()
+		return outboxredis.NewTransport(url, outboxredis.TransportConfig{})
+	}
+	conformance.TestTransport(t, conformance.TransportHarness{
+		Open:  func() transport.Transport { return as(password) },
+		Names: func() []string { return names(t, server) }, WantNames: wantNames,
+		Unauthenticated: as, Stop: server.Kill,
 	})
 }
 
 func TestServersTransportConformanceOnACluster(t *testing.T) {
-	onEachBuild(t, func(t *testing.T, build redisenv.Build) {
-		nodes := redisenv.NewCluster(t, build)
-		conformance.TestTransport(t, conformance.TransportHarness{
-			Open: func() transport.Transport {
-				return outboxredis.NewTransport(nodes[0].URL(), outboxredis.TransportConfig{})
-			},
-			Names: func() []string { return names(t, nodes...) }, WantNames: wantNames,
-		})
+	t.Parallel()
+	build := redisenv.Default()
+	nodes := redisenv.NewCluster(t, build)
+	conformance.TestTransport(t, conformance.TransportHarness{
+		Open: func() transport.Transport {
+			return outboxredis.NewTransport(nodes[0].URL(), outboxredis.TransportConfig{})
+		},
+		Names: func() []string { return names(t, nodes...) }, WantNames: wantNames,
 	})
 }
 

@@ -39,7 +39,7 @@ func (w *world) fillPool(n int) {
 }
 
 func TestServersSilentPoolCostsOnePublish(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		proxy := tcpproxy.New(w.T, w.server.Address())
 		w.use("redis://"+proxy.Address(), outboxredis.TransportConfig{})
 		w.fillPool(8)
@@ -51,7 +51,7 @@ func TestServersSilentPoolCostsOnePublish(t *testing.T) {
 }
 
 func TestServersSilentReadResumesAndSilenceDoesNotBlockTheStop(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		producer := w.publisher
 		proxy := tcpproxy.New(w.T, w.server.Address())
 		w.use("redis://"+proxy.Address(), outboxredis.TransportConfig{})
@@ -77,7 +77,7 @@ func (w *world) watch(settings ...string) *redisenv.Server {
 }
 
 func TestServersSilentHostOfTheURLIsPassedOver(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		silent, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts its connections
 		check(w.T, err)
 		defer silent.Close()
@@ -95,7 +95,7 @@ func TestServersSilentHostOfTheURLIsPassedOver(t *testing.T) {
 
 // The former primary stays up and writable, so only the Sentinel can tell the client to leave it.
 func TestServersFailoverIsFollowedAfterTheSentinelsConnectionsGoSilent(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		sentinel, next := w.watch(), open(w.T, w.build)
 		proxy := tcpproxy.New(w.T, sentinel.Address())
 		w.use("redis://"+proxy.Address()+"?master_name=events", outboxredis.TransportConfig{})
@@ -111,7 +111,7 @@ func TestServersFailoverIsFollowedAfterTheSentinelsConnectionsGoSilent(t *testin
 }
 
 func TestServersClosedConnectionsDoNotMakeOtherKeysWaitForASlowHandler(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		var calls atomic.Int64
 		finish := make(chan struct{})
 		r := w.subscribe()

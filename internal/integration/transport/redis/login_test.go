@@ -37,7 +37,7 @@ func fromEnv(t *testing.T) transport.Transport {
 }
 
 func TestServersMissingRightsFailVerify(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		w.use(w.userURL(password), outboxredis.TransportConfig{})
 		if findings := w.findings(); findings != "" {
 			w.Errorf("with the listed rights, got %s", findings)
@@ -64,7 +64,7 @@ func TestServersMissingRightsFailVerify(t *testing.T) {
 }
 
 func TestServersExistingTopologyNeedsNoRightToCreate(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		w.use(w.userURL(password), outboxredis.TransportConfig{})
 		w.publish("a")
 		w.wantHandled(w.start(w.subscribe()), "a")
@@ -72,55 +72,51 @@ func TestServersExistingTopologyNeedsNoRightToCreate(t *testing.T) {
 }
 
 func TestServersPasswordIsRotatedWithoutARestart(t *testing.T) {
-	for _, build := range redisenv.InTurn() {
-		w := open(t, build, userWithListedRights(topic))
-		rotate := certs.SetSecret(t, "REDIS_URL", w.userURL(password))
-		w.useTransport(fromEnv(t))
-		r := w.start(w.subscribe())
-		w.publish("a")
-		w.wantHandled(r, "a")
+	build := redisenv.Default()
+	w := open(t, build, userWithListedRights(topic))
+	rotate := certs.SetSecret(t, "REDIS_URL", w.userURL(password))
+	w.useTransport(fromEnv(t))
+	r := w.start(w.subscribe())
+	w.publish("a")
+	w.wantHandled(r, "a")
 
-		w.do("acl", "setuser", "shop", "resetpass", ">next-"+password)
-		w.do("client", "kill", "user", "shop")
-		eventually.True(t, "the publisher reports the credentials", func() bool {
-			err := w.publisher.Publish(t.Context(), event("refused"))
-			wantNoText(t, err, password)
-			return errors.Is(err, transport.ErrCredentials) && errors.Is(err, outbox.ErrUnreachable)
-		})
+	w.do("acl", "setuser", "shop", "resetpass", ">next-"+password)
+	w.do("client", "kill", "user", "shop")
+	eventually.True(t, "the publisher reports the credentials", func() bool {
+		err := w.publisher.Publish(t.Context(), event("refused"))
+		wantNoText(t, err, password)
+		return errors.Is(err, transport.ErrCredentials) && errors.Is(err, outbox.ErrUnreachable)
+	})
 
-		rotate(w.userURL("next-" + password))
-		w.publishEventually("b")
-		w.wantHandled(r, "a", "b")
-		wantNoText(t, r.logged(), password)
-		r.stop()
-	}
+	rotate(w.userURL("next-" + password))
+	w.publishEventually("b")
+	w.wantHandled(r, "a", "b")
+	wantNoText(t, r.logged(), password)
+	r.stop()
 }
 
 func TestServersTLSWithAClientCertificate(t *testing.T) {
-	for _, build := range redisenv.InTurn() {
-		t.Run(string(build), func(t *testing.T) {
-			files := certs.New(t)
-			port, err := process.FreePort()
-			check(t, err)
-			w := open(t, build, fmt.Sprint("tls-port ", port), "tls-ca-cert-file "+files.CA,
-				"tls-cert-file "+files.Cert, "tls-key-file "+files.Key)
-			t.Setenv("REDIS_URL", fmt.Sprint("rediss://127.0.0.1:", port))
+	build := redisenv.Default()
+	files := certs.New(t)
+	port, err := process.FreePort()
+	check(t, err)
+	w := open(t, build, fmt.Sprint("tls-port ", port), "tls-ca-cert-file "+files.CA,
+		"tls-cert-file "+files.Cert, "tls-key-file "+files.Key)
+	t.Setenv("REDIS_URL", fmt.Sprint("rediss://127.0.0.1:", port))
 
-			err = fromEnv(t).Ensure(t.Context(), topology(nil))
-			if wantText(t, err, "certificate authority"); errors.Is(err, outbox.ErrUnreachable) {
-				t.Errorf("an unknown authority is an outage: %v", err)
-			}
-
-			files.Setenv(t, "OUTBOXGEN_REDIS_TLS")
-			w.useTransport(fromEnv(t))
-			w.publish("a")
-			w.wantHandled(w.start(w.subscribe()), "a")
-		})
+	err = fromEnv(t).Ensure(t.Context(), topology(nil))
+	if wantText(t, err, "certificate authority"); errors.Is(err, outbox.ErrUnreachable) {
+		t.Errorf("an unknown authority is an outage: %v", err)
 	}
+
+	files.Setenv(t, "OUTBOXGEN_REDIS_TLS")
+	w.useTransport(fromEnv(t))
+	w.publish("a")
+	w.wantHandled(w.start(w.subscribe()), "a")
 }
 
 func TestServersURLThatDoesNotSuitTheServerIsRefused(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		sentinel := w.watch()
 		for url, want := range map[string]string{
 			sentinel.URL():                                 "needs master_name",
@@ -139,7 +135,7 @@ func TestServersURLThatDoesNotSuitTheServerIsRefused(t *testing.T) {
 }
 
 func TestServersSentinelsCanHaveTheirOwnLogin(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		sentinel := w.watch("user default off",
 			"user watcher on >watcher +sentinel +subscribe allchannels") // as in the manual
 		stopped := redisenv.New(w.T, w.build)
@@ -159,26 +155,25 @@ func TestServersSentinelsCanHaveTheirOwnLogin(t *testing.T) {
 func TestServersPrimarysCertificateMayListOnlyItsAnnouncedAddress(t *testing.T) {
 	files := certs.New(t)
 	files.Setenv(t, "OUTBOXGEN_REDIS_TLS")
-	for _, build := range redisenv.InTurn() {
-		settings, address := tlsSettings(t, files)
-		w := open(t, build, settings...)
-		named := certs.NewFor(t, "localhost")
-		settings, watcher := tlsSettings(t, named)
-		monitor := "sentinel monitor events " + strings.Replace(address, ":", " ", 1) + " 1"
-		redisenv.New(t, build, append([]string{monitor}, settings...)...)
+	build := redisenv.Default()
+	settings, address := tlsSettings(t, files)
+	w := open(t, build, settings...)
+	named := certs.NewFor(t, "localhost")
+	settings, watcher := tlsSettings(t, named)
+	monitor := "sentinel monitor events " + strings.Replace(address, ":", " ", 1) + " 1"
+	redisenv.New(t, build, append([]string{monitor}, settings...)...)
 
-		var authorities []byte
-		for _, path := range []string{files.CA, named.CA} {
-			pem, err := os.ReadFile(path)
-			check(t, err)
-			authorities = append(authorities, pem...)
-		}
-		t.Setenv("OUTBOXGEN_REDIS_TLS_CA_FILE", certs.Write(t, authorities))
-		watcher = strings.Replace(watcher, "127.0.0.1", "localhost", 1)
-		t.Setenv("REDIS_URL", "rediss://"+watcher+"?master_name=events")
-		w.useTransport(fromEnv(t))
-		w.publish("a")
+	var authorities []byte
+	for _, path := range []string{files.CA, named.CA} {
+		pem, err := os.ReadFile(path)
+		check(t, err)
+		authorities = append(authorities, pem...)
 	}
+	t.Setenv("OUTBOXGEN_REDIS_TLS_CA_FILE", certs.Write(t, authorities))
+	watcher = strings.Replace(watcher, "127.0.0.1", "localhost", 1)
+	t.Setenv("REDIS_URL", "rediss://"+watcher+"?master_name=events")
+	w.useTransport(fromEnv(t))
+	w.publish("a")
 }
 
 // tlsSettings returns the settings that give a server a further address, which uses TLS.

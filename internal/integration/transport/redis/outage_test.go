@@ -42,7 +42,7 @@ func (w *world) follow(primary *redisenv.Server) {
 func TestServersFullServerIsAnOutageAndCanBeDrained(t *testing.T) {
 	for _, policy := range []string{"noeviction", "volatile-lru"} { // which evicts the lease
 		t.Run(policy, func(t *testing.T) {
-			inWorlds(t, func(w *world) {
+			inWorld(t, func(w *world) {
 				w.publish("a", "b")
 				w.do("config", "set", "maxmemory", "1")
 				w.wantOutage("the server is full")
@@ -62,7 +62,7 @@ func TestServersFullServerIsAnOutageAndCanBeDrained(t *testing.T) {
 }
 
 func TestServersBatchThatFillsTheServerKeepsItsStoredEvents(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		var batch []*outbox.Message
 		for range 100 {
 			batch = append(batch, event(strings.Repeat("x", 200_000)))
@@ -83,7 +83,7 @@ func TestServersBatchThatFillsTheServerKeepsItsStoredEvents(t *testing.T) {
 }
 
 func TestServersKeyOfAnotherTypeIsAnOutage(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		w.do("set", topic, "text")
 		w.wantOutage("WRONGTYPE")
 		wantText(w.T, w.findings(), "problem topic "+topic+": WRONGTYPE")
@@ -91,7 +91,7 @@ func TestServersKeyOfAnotherTypeIsAnOutage(t *testing.T) {
 }
 
 func TestServersUnknownCommandDoesNotQuoteTheEvent(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		m := event("a")
 		m.Headers = map[string]string{"account": password}
 		err := w.publisher.Publish(w.Context(), m)
@@ -101,7 +101,7 @@ func TestServersUnknownCommandDoesNotQuoteTheEvent(t *testing.T) {
 }
 
 func TestServersCancelledPublishLeavesASilentServer(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		w.do("client", "pause", eventually.Patience.Milliseconds(), "write")
 		ctx, cancel := context.WithCancel(w.Context())
 		result := make(chan error, 1)
@@ -119,7 +119,7 @@ func TestServersCancelledPublishLeavesASilentServer(t *testing.T) {
 }
 
 func TestServersTooFewReplicasAreAnOutageWithoutFurtherCopies(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		w.use(w.server.URL(), outboxredis.TransportConfig{Replicas: 1})
 		wantText(w.T, w.findings(), "problem the server has 0 of the 1 replicas")
 		w.wantOutage("too few replicas")
@@ -141,7 +141,7 @@ func TestServersTooFewReplicasAreAnOutageWithoutFurtherCopies(t *testing.T) {
 }
 
 func TestServersSilentReplicaIsAnOutageWithoutFurtherCopies(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		standby, link := open(w.T, w.build), tcpproxy.New(w.T, w.server.Address())
 		host, port, _ := strings.Cut(link.Address(), ":")
 		standby.do("replicaof", host, port)
@@ -160,7 +160,7 @@ func TestServersSilentReplicaIsAnOutageWithoutFurtherCopies(t *testing.T) {
 }
 
 func TestServersEventsWaitForEveryReplicaThatTheServerHasHad(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		standby, key := open(w.T, w.build), "{"+topic+"}::replicas"
 		standby.follow(w.server)
 		eventually.True(w.T, "the replica is recorded", func() bool {
@@ -188,7 +188,7 @@ func TestServersEventsWaitForEveryReplicaThatTheServerHasHad(t *testing.T) {
 
 // A managed service fails over by changing a DNS name, and keeps the old primary's connections.
 func TestServersClientsLeaveADemotedPrimary(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		next := open(w.T, w.build)
 		next.follow(w.server)
 		proxy := tcpproxy.New(w.T, w.server.Address())

@@ -28,7 +28,7 @@ func (w *world) readAs(member string, n int) {
 }
 
 func TestServersPendingEntriesOfOtherMembersComeFirst(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		var payloads []string
 		for i := range 400 { // several reads
 			payloads = append(payloads, fmt.Sprint(i))
@@ -45,7 +45,7 @@ func TestServersPendingEntriesOfOtherMembersComeFirst(t *testing.T) {
 }
 
 func TestServersVerifyNamesAnotherReaderOfTheGroup(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		eventually.True(w.T, "the finding", func() bool {
 			w.publish("a")
 			w.readAs("old", 1)
@@ -72,7 +72,7 @@ func (c cutter) Write(reply []byte) (int, error) {
 }
 
 func TestServersLostReplyKeepsTheOrder(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		large := strings.Repeat("x", 1<<20) // which ends a read
 		w.publish("first", large, "last")
 		var isCut atomic.Bool
@@ -90,7 +90,7 @@ func TestServersLostReplyKeepsTheOrder(t *testing.T) {
 }
 
 func TestServersForgottenAcknowledgementsAreRepeated(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		r := w.start(w.subscribe())
 		w.publish("a", "b")
 		w.wantHandled(r, "a", "b")
@@ -102,7 +102,7 @@ func TestServersForgottenAcknowledgementsAreRepeated(t *testing.T) {
 }
 
 func TestServersReplicaThatLosesItsLeaseTakesNothing(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		r := w.start(w.subscribe())
 		w.publish("a")
 		w.wantHandled(r, "a")
@@ -129,7 +129,7 @@ func TestServersRemovedEntriesAreReportedAndPassed(t *testing.T) {
 		"deleted": func(w *world) { w.do("xdel", topic, w.entries()[1].ID, w.entries()[3].ID) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			inWorlds(t, func(w *world) {
+			inWorld(t, func(w *world) {
 				w.publish("a", "b", "c", "d")
 				remove(w)
 				remaining := w.payloads()
@@ -151,7 +151,7 @@ func TestServersRemovedEntriesAreReportedAndPassed(t *testing.T) {
 }
 
 func TestServersLagSurvivesARestartWithoutAFalseLoss(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		w.publish("a", "b", "c")
 		r := w.start(w.subscribe())
 		w.wantHandled(r, "a", "b", "c")
@@ -168,7 +168,7 @@ func TestServersLagSurvivesARestartWithoutAFalseLoss(t *testing.T) {
 }
 
 func TestServersRewoundGroupIsReadAgain(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		var deliveries atomic.Int64
 		r := w.subscribe()
 		r.before = func(*outbox.Message) error {
@@ -186,7 +186,7 @@ func TestServersRewoundGroupIsReadAgain(t *testing.T) {
 }
 
 func TestServersEmptyServerGetsItsGroupAgain(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		r := w.start(w.subscribe())
 		w.publish("a")
 		w.wantHandled(r, "a")
@@ -200,7 +200,7 @@ func TestServersEmptyServerGetsItsGroupAgain(t *testing.T) {
 }
 
 func TestServersServiceLoggerGetsTheTransportsWarnings(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		r := new(replica)
 		all := topology(r)
 		all.Logger = slog.New(slog.NewTextHandler(r, nil))
@@ -217,7 +217,7 @@ func TestServersServiceLoggerGetsTheTransportsWarnings(t *testing.T) {
 }
 
 func TestServersBusyConsumerShowsHowFarItHasCaughtUp(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		var isFixed atomic.Bool
 		r := w.subscribe()
 		r.before = func(m *outbox.Message) error {
@@ -245,7 +245,7 @@ func TestServersBusyConsumerShowsHowFarItHasCaughtUp(t *testing.T) {
 }
 
 func TestServersRejectedEntryIsLoggedWithItsID(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		w.do("xadd", topic, "1234-5", "payload", "hello")
 		r := new(replica)
 		all := topology(r)
@@ -261,34 +261,34 @@ func TestServersRejectedEntryIsLoggedWithItsID(t *testing.T) {
 
 // Redis replays the transactions of its append-only file with the default user's rights.
 func TestServersRestartWithoutADefaultUserKeepsEveryUnacknowledgedEntry(t *testing.T) {
-	onEachBuild(t, func(t *testing.T, build redisenv.Build) {
-		w := &world{T: t, server: redisenv.New(t, build, "user default off", "appendfsync always",
-			userWithListedRights(topic))}
-		w.use(w.userURL(password), outboxredis.TransportConfig{})
-		r := w.start(w.subscribe())
-		w.publish("handled")
-		w.wantHandled(r, "handled")
-		r.stop()
+	t.Parallel()
+	build := redisenv.Default()
+	w := &world{T: t, server: redisenv.New(t, build, "user default off", "appendfsync always",
+		userWithListedRights(topic))}
+	w.use(w.userURL(password), outboxredis.TransportConfig{})
+	r := w.start(w.subscribe())
+	w.publish("handled")
+	w.wantHandled(r, "handled")
+	r.stop()
 
-		// Both replicas leave the entry pending. The second one claims it, with a single command.
-		w.publish("pending")
-		for range 2 {
-			var isTried atomic.Bool
-			failing := w.subscribe()
-			failing.before = func(*outbox.Message) error {
-				isTried.Store(true)
-				return errors.New("not yet")
-			}
-			w.start(failing)
-			eventually.True(t, "the entry is tried", isTried.Load)
-			failing.stop()
+	// Both replicas leave the entry pending. The second one claims it, with a single command.
+	w.publish("pending")
+	for range 2 {
+		var isTried atomic.Bool
+		failing := w.subscribe()
+		failing.before = func(*outbox.Message) error {
+			isTried.Store(true)
+			return errors.New("not yet")
 		}
-		w.publish("unread")
+		w.start(failing)
+		eventually.True(t, "the entry is tried", isTried.Load)
+		failing.stop()
+	}
+	w.publish("unread")
 
-		w.server.Kill()
-		w.restart()
-		r = w.start(w.subscribe())
-		w.wantHandled(r, "pending", "unread")
-		wantNoText(t, r.logged(), "level=ERROR")
-	})
+	w.server.Kill()
+	w.restart()
+	r = w.start(w.subscribe())
+	w.wantHandled(r, "pending", "unread")
+	wantNoText(t, r.logged(), "level=ERROR")
 }

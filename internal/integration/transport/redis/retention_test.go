@@ -14,7 +14,7 @@ import (
 )
 
 func TestServersTrimmingKeepsWhatAnyGroupNeeds(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		for i, payload := range []string{"a", "b", "c", "d"} {
 			w.do("xadd", topic, i+1, "payload", payload) // in 1970
 		}
@@ -52,7 +52,7 @@ func TestServersTrimmingKeepsWhatAnyGroupNeeds(t *testing.T) {
 }
 
 func TestServersIdleStreamExpiresAndNewGroupMissesNothing(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		w.use(w.server.URL(), outboxredis.TransportConfig{Retention: time.Millisecond})
 		w.do("xgroup", "destroy", topic, group)
 		w.publish("a", "b")
@@ -68,7 +68,7 @@ func TestServersIdleStreamExpiresAndNewGroupMissesNothing(t *testing.T) {
 }
 
 func TestServersPublisherHasTrimmedWhenItIsReturned(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		w.do("xadd", topic, 1, "payload", "old")
 		w.do("xgroup", "setid", topic, group, "$")
 		w.use(w.server.URL(), outboxredis.TransportConfig{})
@@ -79,14 +79,14 @@ func TestServersPublisherHasTrimmedWhenItIsReturned(t *testing.T) {
 }
 
 func TestServersOwnConsumerThatKeepsOldEntriesIsOnlyAWarning(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		w.do("xadd", topic, 1, "payload", "old")
 		wantText(w.T, w.findings(), "warning topic "+topic+": the group "+group)
 	})
 }
 
 func TestServersRetentionIsThatOfTheRelay(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		const month = 30 * 24 * time.Hour
 		w.use(w.server.URL(), outboxredis.TransportConfig{Retention: month})
 		add := func(stream string, age time.Duration) {

@@ -21,7 +21,7 @@ import (
 )
 
 func TestServersFailoversLoseNothing(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		ctx, servers := w.Context(), []*redisenv.Server{w.server}
 		for range 2 {
 			replicaOf := "replicaof " + strings.Replace(w.server.Address(), ":", " ", 1)

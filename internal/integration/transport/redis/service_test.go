@@ -150,7 +150,7 @@ func TestServersLossIsAProblemUntilItsKeyIsDeleted(t *testing.T) {
 	}
 	for name, lose := range cases {
 		t.Run(name, func(t *testing.T) {
-			inWorlds(t, func(w *world) {
+			inWorld(t, func(w *world) {
 				p := newProgram(w.T, w.server.URL())
 				stop := p.start()
 				p.work()
@@ -172,7 +172,7 @@ func TestServersLossIsAProblemUntilItsKeyIsDeleted(t *testing.T) {
 }
 
 func TestServersRetiredGroupIsAProblem(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		w.do("xadd", things, 1, "payload", "old")
 		w.do("xgroup", "create", things, "retired", 0)
 		w.do("xgroup", "create", things, witnesses, "$")
@@ -183,7 +183,7 @@ func TestServersRetiredGroupIsAProblem(t *testing.T) {
 }
 
 func TestServersVerifyRemovesNoEntries(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		p := newProgram(w.T, w.server.URL())
 		p.wantNoAlarm("setup")
 		w.do("xadd", things, 1, "payload", "old")
@@ -196,52 +196,52 @@ func TestServersVerifyRemovesNoEntries(t *testing.T) {
 }
 
 func TestServersServiceOnAHostedServerGetsNoWarning(t *testing.T) {
-	onEachBuild(t, func(t *testing.T, build redisenv.Build) {
-		settings, address := tlsSettings(t, certs.New(t))
-		server := redisenv.New(t, build, append(settings, "appendfsync always",
-			"user default off", "user admin on >admin ~* +@all",
-			userWithListedRights(things)+" ~shop.orders ~{shop.orders}:*")...)
-		admin := redis.NewClient(&redis.Options{
-			Addr: server.Address(), Username: "admin", Password: "admin",
-			ReadTimeout: eventually.Patience,
-		})
-		defer admin.Close()
-		p := newProgram(t, "rediss://shop:"+password+"@"+address+"?skip_verify=true")
-
-		start := func(role string) (stop func()) {
-			config := p.config()
-			config.Roles = []string{role}
-			return servicetest.Start(t, config).Stop
-		}
-		start("relay")
-		stopConsumer := start("consume")
-		p.work()
-
-		// The timeout is short, so it is set only while the relay is idle and no consumer runs.
-		stopConsumer()
-		check(t, admin.ConfigSet(t.Context(), "timeout", "1").Err())
-		eventually.True(t, "the server closes the relay's connections", func() bool {
-			clients := admin.ClientList(t.Context()).Val()
-			return clients != "" && !strings.Contains(clients, "user=shop")
-		})
-		check(t, admin.ConfigSet(t.Context(), "timeout", "0").Err())
-		stopConsumer = start("consume")
-		p.work()
-		p.wantNoAlarm("verify")
-		p.awaitHealthyStatus()
-
-		// The handled entries expire, so a group that returned to its start would report a loss.
-		stopConsumer()
-		check(t, admin.XTrimMaxLen(t.Context(), things, 0).Err())
-		server.Kill()
-		check(t, server.Restart(t.Context()))
-		p.wantNoAlarm("verify")
-		start("consume")
-		p.work()
-		p.wantNoAlarm("verify")
-		p.awaitHealthyStatus()
-		if logged := p.log.logged(); logged != "" {
-			t.Errorf("the service has logged:\n%s", logged)
-		}
+	t.Parallel()
+	build := redisenv.Default()
+	settings, address := tlsSettings(t, certs.New(t))
+	server := redisenv.New(t, build, append(settings, "appendfsync always",
+		"user default off", "user admin on >admin ~* +@all",
+		userWithListedRights(things)+" ~shop.orders ~{shop.orders}:*")...)
+	admin := redis.NewClient(&redis.Options{
+		Addr: server.Address(), Username: "admin", Password: "admin",
+		ReadTimeout: eventually.Patience,
 	})
+	defer admin.Close()
+	p := newProgram(t, "rediss://shop:"+password+"@"+address+"?skip_verify=true")
+
+	start := func(role string) (stop func()) {
+		config := p.config()
+		config.Roles = []string{role}
+		return servicetest.Start(t, config).Stop
+	}
+	start("relay")
+	stopConsumer := start("consume")
+	p.work()
+
+	// The timeout is short, so it is set only while the relay is idle and no consumer runs.
+	stopConsumer()
+	check(t, admin.ConfigSet(t.Context(), "timeout", "1").Err())
+	eventually.True(t, "the server closes the relay's connections", func() bool {
+		clients := admin.ClientList(t.Context()).Val()
+		return clients != "" && !strings.Contains(clients, "user=shop")
+	})
+	check(t, admin.ConfigSet(t.Context(), "timeout", "0").Err())
+	stopConsumer = start("consume")
+	p.work()
+	p.wantNoAlarm("verify")
+	p.awaitHealthyStatus()
+
+	// The handled entries expire, so a group that returned to its start would report a loss.
+	stopConsumer()
+	check(t, admin.XTrimMaxLen(t.Context(), things, 0).Err())
+	server.Kill()
+	check(t, server.Restart(t.Context()))
+	p.wantNoAlarm("verify")
+	start("consume")
+	p.work()
+	p.wantNoAlarm("verify")
+	p.awaitHealthyStatus()
+	if logged := p.log.logged(); logged != "" {
+		t.Errorf("the service has logged:\n%s", logged)
+	}
 }

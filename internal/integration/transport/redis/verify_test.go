@@ -9,7 +9,7 @@ import (
 )
 
 func TestServersVerifyNamesSettingsThatLoseEvents(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		if findings := w.findings(); findings != "" {
 			w.Errorf("a safe server has %s", findings)
 		}
@@ -26,7 +26,7 @@ func TestServersVerifyNamesSettingsThatLoseEvents(t *testing.T) {
 func TestServersVerifyNeedsOnlyInfoOrConfig(t *testing.T) {
 	for _, command := range []string{"CONFIG", "INFO"} {
 		t.Run(command, func(t *testing.T) {
-			inWorlds(t, func(w *world) {
+			inWorld(t, func(w *world) {
 				wantText(w.T, w.findings(), "problem the server has appendonly no",
 					"problem the server has maxmemory-policy allkeys-lfu")
 			}, "appendonly no", "maxmemory-policy allkeys-lfu", "rename-command "+command+` ""`)
@@ -35,14 +35,14 @@ func TestServersVerifyNeedsOnlyInfoOrConfig(t *testing.T) {
 }
 
 func TestServersSettingsThatCannotBeReadAreAWarning(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		wantText(w.T, w.findings(), "warning appendonly and maxmemory-policy", "not checked")
 		wantNoText(w.T, w.findings(), "problem")
 	}, "user default on nopass ~* +@all -@dangerous")
 }
 
 func TestServersServerWithoutAnAppendOnlyFileCanPass(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		wantText(w.T, w.findings(), "problem the server has appendonly no")
 
 		open(w.T, w.build).follow(w.server)
@@ -59,14 +59,14 @@ func TestServersServerWithoutAnAppendOnlyFileCanPass(t *testing.T) {
 }
 
 func TestServersAcceptedLossDoesNotCoverEviction(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		w.use(w.server.URL(), outboxredis.TransportConfig{AcceptLoss: true})
 		wantText(w.T, w.findings(), "problem the server has maxmemory-policy allkeys-lru")
 	}, "maxmemory-policy allkeys-lru")
 }
 
 func TestServersWaitIsNeededOnlyForReplicas(t *testing.T) {
-	inWorlds(t, func(w *world) {
+	inWorld(t, func(w *world) {
 		if findings := w.findings(); findings != "" {
 			w.Errorf("got %s", findings)
 		}

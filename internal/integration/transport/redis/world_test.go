@@ -33,20 +33,10 @@ const (
 	leaseKey = "{" + topic + "}:" + group
 )
 
-// onEachBuild runs a test in parallel on the builds whose turn it is.
-func onEachBuild(t *testing.T, test func(*testing.T, redisenv.Build)) {
+// inWorld runs a test in parallel on a new server, on which the topology has been set up.
+func inWorld(t *testing.T, test func(*world), settings ...string) {
 	t.Parallel()
-	for _, build := range redisenv.InTurn() {
-		t.Run(string(build), func(t *testing.T) {
-			t.Parallel()
-			test(t, build)
-		})
-	}
-}
-
-// inWorlds runs a test on a new server of each build, on which the topology has been set up.
-func inWorlds(t *testing.T, test func(*world), settings ...string) {
-	onEachBuild(t, func(t *testing.T, build redisenv.Build) { test(open(t, build, settings...)) })
+	test(open(t, redisenv.Default(), settings...))
 }
 
 // world is a server, and a service whose consumer stock reads its own topic.

@@ -80,7 +80,7 @@ func marshal(t *testing.T, m proto.Message) []byte {
 
 func TestServersPlainProtobufOnRabbitMQ(t *testing.T) {
 	t.Parallel()
-	url := rabbitmqenv.URL(rabbitmqenv.New(t, rabbitmqenv.Testdeps).Address())
+	url := rabbitmqenv.URL(rabbitmqenv.New(t, rabbitmqenv.Default()).Address())
 	w := newWorld(t)
 	c := w.config(outboxrabbitmq.NewTransport(outboxrabbitmq.Server{URLs: []string{url}},
 		outboxrabbitmq.TransportConfig{}))
@@ -117,7 +117,7 @@ func TestServersPlainProtobufOnRabbitMQ(t *testing.T) {
 
 func TestServersPlainProtobufOnRedis(t *testing.T) {
 	t.Parallel()
-	server, w := redisenv.New(t, redisenv.InTurn()[0]), newWorld(t)
+	server, w := redisenv.New(t, redisenv.Default()), newWorld(t)
 	c := w.config(outboxredis.NewTransport(server.URL(), outboxredis.TransportConfig{}))
 	client := redis.NewClient(
 		&redis.Options{Addr: server.Address(), ReadTimeout: eventually.Patience})

@@ -218,7 +218,7 @@ func TestServersWatermillExchangesEventsOnKafka(t *testing.T) {
 
 func TestServersWatermillExchangesEventsOnRedis(t *testing.T) {
 	t.Parallel()
-	server := redisenv.New(t, redisenv.InTurn()[0])
+	server := redisenv.New(t, redisenv.Default())
 	newClient := func() *redis.Client {
 		return redis.NewClient(
 			&redis.Options{Addr: server.Address(), ReadTimeout: eventually.Patience})
