@@ -33,8 +33,8 @@ var problemPattern = regexp.MustCompile(`(?m)^([^:\s]+):(\d+):(\d+): (.+?)\r?$`)
 // asCompileError finds sqlc's messages in what it printed. If there are none, it returns the error
 // as it is.
 func asCompileError(err error) error {
-	var failed *runError
-	if !errors.As(err, &failed) {
+	failed, ok := errors.AsType[*runError](err)
+	if !ok {
 		return err
 	}
 	var compile CompileError

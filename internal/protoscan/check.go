@@ -28,8 +28,8 @@ func (s *Schema) Check() *Mistake {
 		return m
 	}
 
-	var located reporter.ErrorWithPos
-	if !errors.As(err, &located) {
+	located, ok := errors.AsType[reporter.ErrorWithPos](err)
+	if !ok {
 		text := strings.TrimPrefix(err.Error(), definitionPath+": ")
 		return &Mistake{"the definition is not valid Protobuf: " + text, correctFile}
 	}

@@ -58,8 +58,8 @@ func forbidden(verb string) error {
 
 // explain describes an error for a page. Database errors only go to the log, because they can
 // contain addresses and user names.
-func (h *Handler) explain(err error) (p problem) {
-	if errors.As(err, &p) {
+func (h *Handler) explain(err error) problem {
+	if p, ok := errors.AsType[problem](err); ok {
 		return p
 	}
 	if offline.IsSuspended(err) {
@@ -67,7 +67,7 @@ func (h *Handler) explain(err error) (p problem) {
 			"Its pages return when the list of stores has its URL again."}
 	}
 	h.config.Logger.Error("console: database call failed", "error", err)
-	p = problem{http.StatusServiceUnavailable, "The database call failed",
+	p := problem{http.StatusServiceUnavailable, "The database call failed",
 		"The service's log has the error."}
 	if handlertx.IsCancelled(err) || errors.Is(err, history.ErrNoAnswer) {
 		p.Text = "The database did not answer in time, so the result is incomplete. " +

@@ -95,9 +95,10 @@ func detailed(err error, detail string) *Problem {
 
 // problemOf returns the part of err that a client may see.
 func problemOf(err error) *Problem {
-	p := errInternal
-	errors.As(err, &p)
-	return p
+	if p, ok := errors.AsType[*Problem](err); ok {
+		return p
+	}
+	return errInternal
 }
 
 // Error is an error declared in the catalogue. A handler, or the job that finishes its request,

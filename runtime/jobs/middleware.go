@@ -80,8 +80,8 @@ func (a *Attempt) lend(ctx context.Context, tx any, f func() error) error {
 // withoutLostAnswer turns a Failure into an ordinary error if its transaction has failed, because a
 // Failure would commit with the handler's writes.
 func withoutLostAnswer(joinable *enclosing.Tx, err error) error {
-	var answer Failure
-	if lost := joinable.Failure(); lost != nil && errors.As(err, &answer) {
+	answer, isAnswer := errors.AsType[Failure](err)
+	if lost := joinable.Failure(); lost != nil && isAnswer {
 		return fmt.Errorf("%w, with the error: %v", lost, answer)
 	}
 	return err

@@ -44,7 +44,7 @@ func cleanOutcomes(events []*ledger.Event, outcomes []ledger.Outcome) {
 
 // storedError returns the text to store for the failure of e.
 func storedError(e *ledger.Event) string {
-	if failure := new(publishError); errors.As(e.Err, &failure) && !failure.complete {
+	if failure, ok := errors.AsType[*publishError](e.Err); ok && !failure.complete {
 		return scrub.Unmarked(storage.ErrorText(e.Err))
 	}
 	return ownError(e.Item, e.Err)

@@ -26,9 +26,9 @@ var notFound = []int{
 // classify treats every failure as an outage, except the registry's own report that something does
 // not exist. A proxy's 404 is not one. The response's text is left out, since it may echo a secret.
 func classify(err error) error {
-	var r *sr.ResponseError
+	r, isResponse := errors.AsType[*sr.ResponseError](err)
 	switch {
-	case !errors.As(err, &r):
+	case !isResponse:
 		return outbox.Unreachable(fmt.Errorf("the registry is unreachable: %w", err))
 	case r.StatusCode == http.StatusNotFound && slices.Contains(notFound, r.ErrorCode):
 		return errNotRegistered

@@ -169,8 +169,8 @@ func (r *registration) check(
 	unsupported := []int{
 		http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented,
 	}
-	var refusal *sr.ResponseError
-	if errors.As(err, &refusal) && slices.Contains(unsupported, refusal.StatusCode) {
+	refusal, ok := errors.AsType[*sr.ResponseError](err)
+	if ok && slices.Contains(unsupported, refusal.StatusCode) {
 		return r.client.CheckCompatibility(ctx, subject, latest, s)
 	}
 	return result, err
@@ -189,9 +189,9 @@ func (r *registration) add(ctx context.Context, subject string, s sr.Schema, lab
 	default:
 		outcome = "would be registered, but cannot be checked before its references; add --write"
 	}
-	var refusal *sr.ResponseError
+	refusal, isRefused := errors.AsType[*sr.ResponseError](err)
 	switch {
-	case err == nil && !result.Is, errors.As(err, &refusal) &&
+	case err == nil && !result.Is, isRefused &&
 		(refusal.StatusCode == http.StatusConflict ||
 			refusal.StatusCode == http.StatusUnprocessableEntity):
 		return errIncompatible

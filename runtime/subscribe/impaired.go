@@ -50,8 +50,8 @@ func (i *impairment) note(outcome inbox.Outcome, err error) bool {
 }
 
 func missedHandler(err error) bool {
-	var failed *inbox.HandlerError
-	return errors.As(err, &failed) && !failed.Called &&
+	failed, ok := errors.AsType[*inbox.HandlerError](err)
+	return ok && !failed.Called &&
 		!errors.Is(err, inbox.ErrInFlight) && !errors.Is(err, inbox.ErrBlocked)
 }
 

@@ -31,8 +31,8 @@ func (e ManualAdvice) Unwrap() error { return e.Err }
 // DirectAdvice returns the text of err. If err wraps a Migrate, the command gains a flag, such as
 // "--store north".
 func DirectAdvice(err error, flag string) string {
-	var e MigrateAdvice
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[MigrateAdvice](err)
+	if !ok {
 		return err.Error()
 	}
 	return strings.Replace(err.Error(), e.Error(), e.text("run migrate "+flag), 1)

@@ -60,8 +60,8 @@ type keyedRequest struct {
 func (r *keyedRequest) Header() http.Header { return r.header }
 
 func attemptOf(err error) rpc.Attempt {
-	var coded *connect.Error
-	if !errors.As(err, &coded) {
+	coded, ok := errors.AsType[*connect.Error](err)
+	if !ok {
 		return rpc.Attempt{Err: err}
 	}
 	code := coded.Code()

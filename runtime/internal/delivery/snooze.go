@@ -15,8 +15,8 @@ const minSnooze = 100 * time.Millisecond
 
 // SnoozeOf returns the delay for which a consumer's error asks, or 0 if the error is no Snooze.
 func SnoozeOf(err error) time.Duration {
-	var s Snooze
-	if !errors.As(err, &s) {
+	s, ok := errors.AsType[Snooze](err)
+	if !ok {
 		return 0
 	}
 	return max(minSnooze, time.Duration(s))

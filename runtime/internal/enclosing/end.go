@@ -122,8 +122,8 @@ func OwnError(err error) error {
 	if err == nil {
 		return nil
 	}
-	var e *cancelledError
-	if errors.As(err, &e) && errors.Is(e.cancellation, context.Canceled) {
+	e, ok := errors.AsType[*cancelledError](err)
+	if ok && errors.Is(e.cancellation, context.Canceled) {
 		return e.own
 	}
 	return err

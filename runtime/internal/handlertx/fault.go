@@ -12,8 +12,7 @@ var ErrPermanent = errors.New("outbox: permanent failure")
 
 // CauseOf classifies the failure of a handler or its transaction, for a store on the engine.
 func CauseOf(err error, engine fault.Engine) fault.Cause {
-	var known *knownCause
-	isKnown := errors.As(err, &known)
+	known, isKnown := errors.AsType[*knownCause](err)
 	switch {
 	case err == nil, errors.Is(err, ErrPermanent), isKnown && known.cause == fault.Own:
 		return fault.Own

@@ -41,8 +41,8 @@ var lasting = []error{kerr.UnknownTopicID, kerr.ClusterAuthorizationFailed}
 
 // isRefusal reports whether a broker refused a message, or one that was in a batch with it.
 func isRefusal(err error) bool {
-	answer := (*kerr.Error)(nil)
-	return errors.As(err, &answer) && !answer.Retriable && !isAny(err, unavailable) &&
+	answer, ok := errors.AsType[*kerr.Error](err)
+	return ok && !answer.Retriable && !isAny(err, unavailable) &&
 		!errors.Is(err, outbox.ErrUnreachable)
 }
 

@@ -117,8 +117,8 @@ var errTokenRefused = errors.New("the OAuth provider refused to issue a token")
 
 // tokenError omits the provider's response, which may repeat the secret.
 func tokenError(err error) error {
-	var refusal *oauth2.RetrieveError
-	if !errors.As(err, &refusal) {
+	refusal, ok := errors.AsType[*oauth2.RetrieveError](err)
+	if !ok {
 		return fmt.Errorf("request an OAuth token: %w", err)
 	}
 	switch status := refusal.Response.StatusCode; status {

@@ -68,7 +68,7 @@ func publishError(ctx context.Context, err error) error {
 // classify marks err if it is known to be permanent or an outage.
 func classify(ctx context.Context, err error) error {
 	code, tooLarge := jetstream.ErrorCode(0), false
-	if api := (*jetstream.APIError)(nil); errors.As(err, &api) {
+	if api, ok := errors.AsType[*jetstream.APIError](err); ok {
 		code = api.ErrorCode
 		// The description comes with the code of a full stream.
 		tooLarge = code == codeMessageTooLarge || api.Description == "message too large"

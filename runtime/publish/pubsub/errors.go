@@ -51,8 +51,8 @@ func redact(operation string, err error) error {
 var refusedGrant = regexp.MustCompile(`invalid_(grant|client|scope)|unauthorized_client`)
 
 func hasCode(err error, wanted ...codes.Code) bool {
-	var e *apiError
-	return errors.As(err, &e) && slices.Contains(wanted, e.code)
+	e, ok := errors.AsType[*apiError](err)
+	return ok && slices.Contains(wanted, e.code)
 }
 
 func isMissing(err error) bool { return hasCode(err, codes.NotFound) }
@@ -60,8 +60,7 @@ func isDenied(err error) bool  { return hasCode(err, codes.PermissionDenied) }
 
 // isTemporary reports whether the same request may succeed later without a change of settings.
 func isTemporary(err error) bool {
-	var e *apiError
-	if errors.As(err, &e) && e.awaitsToken {
+	if e, ok := errors.AsType[*apiError](err); ok && e.awaitsToken {
 		return true
 	}
 	return hasCode(err, codes.Unavailable, codes.ResourceExhausted, codes.DeadlineExceeded,

@@ -201,8 +201,8 @@ func (c *connection) try(f func(*amqp.Channel) error) error {
 }
 
 func hasCode(err error, code int) bool {
-	var e *amqp.Error
-	return errors.As(err, &e) && e.Code == code
+	e, ok := errors.AsType[*amqp.Error](err)
+	return ok && e.Code == code
 }
 
 // isMissing tells a missing queue or exchange from an unavailable one, which has the same code.

@@ -20,8 +20,8 @@ func (r refusal) Error() string { return string(r) }
 
 // hasReply reports whether err is a reply of the server that starts with one of the prefixes.
 func hasReply(err error, prefixes ...string) bool {
-	var reply redis.Error
-	return errors.As(err, &reply) && slices.ContainsFunc(prefixes,
+	reply, ok := errors.AsType[redis.Error](err)
+	return ok && slices.ContainsFunc(prefixes,
 		func(prefix string) bool { return strings.HasPrefix(reply.Error(), prefix) })
 }
 

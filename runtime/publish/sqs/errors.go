@@ -29,9 +29,9 @@ func newAPIError(operation, code string) *apiError {
 
 // redact replaces an error response with an *apiError. All the clients' errors pass through it.
 func redact(err error) error {
-	var api smithy.APIError
-	var operation *smithy.OperationError
-	if !errors.As(err, &api) || !errors.As(err, &operation) {
+	api, isFromAPI := errors.AsType[smithy.APIError](err)
+	operation, hasOperation := errors.AsType[*smithy.OperationError](err)
+	if !isFromAPI || !hasOperation {
 		return err
 	}
 	e := newAPIError(operation.ServiceID+" "+operation.OperationName, api.ErrorCode())
@@ -43,8 +43,8 @@ func redact(err error) error {
 }
 
 func hasCode(err error, codes ...string) bool {
-	var e *apiError
-	return errors.As(err, &e) && slices.Contains(codes, e.code)
+	e, ok := errors.AsType[*apiError](err)
+	return ok && slices.Contains(codes, e.code)
 }
 
 func isMissing(err error) bool {

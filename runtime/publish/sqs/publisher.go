@@ -155,7 +155,7 @@ func (p *publisher) target(ctx context.Context, topic string) (target, error) {
 		return c.target, nil
 	}
 	t, err := p.account.findTarget(ctx, topic)
-	if e := (*apiError)(nil); errors.As(err, &e) && e.isTemporary() &&
+	if e, ok := errors.AsType[*apiError](err); ok && e.isTemporary() &&
 		time.Since(c.found)-maxStale < p.config.RefreshInterval {
 		c.expires = time.Now().Add(p.config.RefreshInterval)
 		return c.target, nil

@@ -79,8 +79,8 @@ func isPassing(err error) bool {
 	if call, ok := errors.AsType[*url.Error](err); ok {
 		return call.Op != "parse"
 	}
-	var network net.Error
-	return errors.As(err, &network) && network.Timeout() || errors.As(err, new(*net.OpError)) ||
+	network, ok := errors.AsType[net.Error](err)
+	return ok && network.Timeout() || errors.As(err, new(*net.OpError)) ||
 		slices.ContainsFunc(passingErrors, func(e error) bool { return errors.Is(err, e) }) ||
 		passingState.MatchString(handlertx.SQLState(err)) || passingText.MatchString(err.Error())
 }

@@ -72,8 +72,8 @@ func (s jsonSchema) Record(string) (*Record, error) {
 		if err == nil {
 			return append(b, payload...), nil
 		}
-		var e *jsonschema.ValidationError
-		if !errors.As(err, &e) {
+		e, ok := errors.AsType[*jsonschema.ValidationError](err)
+		if !ok {
 			return nil, errors.New("violates the schema")
 		}
 		for len(e.Causes) == 1 || len(e.Causes) > 0 && e.ErrorKind.KeywordPath() == nil {
