@@ -66,7 +66,7 @@ func (s *avroSchema) link(named map[string]*avroSchema, namespace string) *avroS
 	if s.Name != "" {
 		full := qualified(s.Name, *cmp.Or(s.Namespace, &namespace))
 		named[full], s.fullName = s, strings.TrimPrefix(full, ".")
-		namespace = full[:strings.LastIndex(full, ".")]
+		namespace, _, _ = strings.CutLast(full, ".")
 	} else if t := cmp.Or(named[qualified(s.kind, namespace)], named["."+s.kind]); t != nil {
 		return t
 	}

@@ -15,9 +15,9 @@ type Place struct {
 
 // after returns the position at the end of a text that starts at p.
 func (p Place) after(text string) Place {
-	if i := strings.LastIndexByte(text, '\n'); i >= 0 {
+	if _, lastLine, ok := strings.CutLast(text, "\n"); ok {
 		p = Place{Line: p.Line + strings.Count(text, "\n"), Column: 1}
-		text = text[i+1:]
+		text = lastLine
 	}
 	p.Column += utf8.RuneCountInString(text)
 	return p

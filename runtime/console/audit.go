@@ -118,8 +118,8 @@ func (r *request) readLog(ctx context.Context, skip int) (*auditView, error) {
 	}
 	for _, a := range actions {
 		requested := strings.HasSuffix(a.Command, requestedSuffix)
-		if i := strings.LastIndex(a.Selection, submissionField); requested && i >= 0 {
-			a.Selection = a.Selection[:i]
+		if requested {
+			a.Selection, _, _ = strings.CutLast(a.Selection, submissionField)
 		}
 		if !r.isUnmasked() {
 			a.Selection = operation.MaskSelection(a.Selection)

@@ -14,9 +14,10 @@ import (
 // of any script are allowed on both sides of the @. It does not check that the mailbox exists.
 func Email[S ~string](field string, v *S) error {
 	return format(field, v, "an email address", func(s string) bool {
-		at := strings.LastIndexByte(s, '@')
-		return at > 0 && at <= 64 && len(s) <= 254 && isHostname(s[at+1:], isOfWord) &&
-			!strings.ContainsFunc(s[:at], func(r rune) bool {
+		local, domain, ok := strings.CutLast(s, "@")
+		return ok && local != "" && len(local) <= 64 && len(s) <= 254 &&
+			isHostname(domain, isOfWord) &&
+			!strings.ContainsFunc(local, func(r rune) bool {
 				return r == ' ' || !unicode.IsPrint(r) || strings.ContainsRune("@,;:<>()[]", r)
 			})
 	})

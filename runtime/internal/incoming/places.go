@@ -41,12 +41,11 @@ var step = strings.NewReplacer("~1", ".", "~0", "~")
 
 // json returns the value at a place in the body.
 func (p places) json(place string) ([]byte, error) {
-	dot := strings.LastIndex(place, ".")
-	if dot < 0 {
+	parent, name, hasParent := strings.CutLast(place, ".")
+	if !hasParent {
 		data, err := cloudevents.Data(p.Message)
 		return bare(data), cmp.Or(p.failure, err)
 	}
-	parent := place[:dot]
 	if p.parsed[parent] == nil {
 		data, err := p.json(parent)
 		if err != nil {
@@ -56,7 +55,7 @@ func (p places) json(place string) ([]byte, error) {
 			return nil, errors.New(parent + " is not a JSON object")
 		}
 	}
-	value := p.parsed[parent][step.Replace(place[dot+1:])]
+	value := p.parsed[parent][step.Replace(name)]
 	if value == nil || string(value) == "null" {
 		return nil, fmt.Errorf("%s %w", place, errMissing)
 	}

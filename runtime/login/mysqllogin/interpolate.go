@@ -21,11 +21,11 @@ var safeEncodings = regexp.MustCompile(`^((utf8(mb[34])?|latin1|ascii)(_\w+)?(,|
 // Interpolation changes the meaning of other statements: for example, a FLOAT is read with six
 // digits, and a []byte is no longer JSON text. docs/operations/mysql.md lists the differences.
 func WithInterpolation(dsn string) string {
-	slash := strings.LastIndex(dsn, "/")
-	if slash < 0 {
+	_, database, hasSlash := strings.CutLast(dsn, "/")
+	if !hasSlash {
 		return dsn
 	}
-	_, query, hasQuery := strings.Cut(dsn[slash:], "?")
+	_, query, hasQuery := strings.Cut(database, "?")
 	encoding := map[string]string{}
 	for option := range strings.SplitSeq(query, "&") {
 		switch name, value, _ := strings.Cut(strings.ToLower(option), "="); {

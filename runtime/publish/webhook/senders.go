@@ -92,14 +92,13 @@ func sendersFromEnv(env *outboxtransport.Env, given map[string]Verifier) map[str
 	all := map[string]Verifier{}
 	maps.Copy(all, given)
 	for _, entry := range broker.List(env.String("WEBHOOK_SENDERS")) {
-		at := strings.LastIndex(entry, "=")
-		scheme := schemes[entry[at+1:]]
-		if at <= 0 || scheme == nil {
+		topic, sender, ok := strings.CutLast(entry, "=")
+		scheme := schemes[sender]
+		if !ok || topic == "" || scheme == nil {
 			env.Errorf("WEBHOOK_SENDERS is invalid; list TOPIC=stripe, TOPIC=github or " +
 				"TOPIC=standard")
 			continue
 		}
-		topic := entry[:at]
 		upper := notInVariable.ReplaceAllString(strings.ToUpper(topic), "_")
 		name := "WEBHOOK_" + upper + "_SECRETS"
 		all[topic] = followVerifier(env, name, scheme)
