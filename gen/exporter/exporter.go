@@ -75,7 +75,7 @@ func newWriter() *writer {
 func (w *writer) value(v any) {
 	switch v := v.(type) {
 	case ordered:
-		writeAll(w, "{}", v)
+		w.writeAll("{}", v)
 	case member:
 		w.value(v.name)
 		w.WriteByte(':')
@@ -92,9 +92,9 @@ func (w *writer) value(v any) {
 		w.err = cmp.Or(w.err, inner.err)
 		w.value(v.prefix + strings.ReplaceAll(inner.String(), "\n", "")) // Encode adds them.
 	case []object:
-		writeAll(w, "[]", v)
+		w.writeAll("[]", v)
 	case []any:
-		writeAll(w, "[]", v)
+		w.writeAll("[]", v)
 	default:
 		if err := w.scalars.Encode(v); err != nil {
 			w.err = err
@@ -102,7 +102,7 @@ func (w *writer) value(v any) {
 	}
 }
 
-func writeAll[T any](w *writer, brackets string, items []T) {
+func (w *writer) writeAll[T any](brackets string, items []T) {
 	w.WriteByte(brackets[0])
 	for i, item := range items {
 		if i > 0 {

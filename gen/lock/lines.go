@@ -147,7 +147,7 @@ func (e *encoder) value(v any) {
 	e.Truncate(e.Len() - len("\n"))
 }
 
-func entries[V any](e *encoder, section string, all map[string]V) {
+func (e *encoder) entries[V any](section string, all map[string]V) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		e.member(section+" "+name, all[name])
 	}
@@ -179,21 +179,21 @@ func (l *Lock) Encode() ([]byte, error) {
 	if l.Model.FirstTenant != "" {
 		e.member("model.first_tenant", l.Model.FirstTenant)
 	}
-	entries(e, "model.types", l.Model.Types)
+	e.entries("model.types", l.Model.Types)
 	events, schemas := shareSchemas(l.Model.Events, l.schemaNames)
-	entries(e, "model.events", events)
-	entries(e, "model.schemas", schemas)
-	entries(e, "model.consumers", l.Model.Consumers)
-	entries(e, "model.queues", l.Model.Queues)
-	entries(e, "model.jobs", l.Model.Jobs)
-	entries(e, "model.endpoints", l.Model.Endpoints)
-	entries(e, "model.imports", l.Model.Imports)
+	e.entries("model.events", events)
+	e.entries("model.schemas", schemas)
+	e.entries("model.consumers", l.Model.Consumers)
+	e.entries("model.queues", l.Model.Queues)
+	e.entries("model.jobs", l.Model.Jobs)
+	e.entries("model.endpoints", l.Model.Endpoints)
+	e.entries("model.imports", l.Model.Imports)
 	for _, name := range l.FormerEvents {
 		e.member("former_events "+name, true)
 	}
-	entries(e, "model.removed", l.Model.Removed)
+	e.entries("model.removed", l.Model.Removed)
 	e.member("sql", l.SQL)
-	entries(e, "files", l.hashes())
+	e.entries("files", l.hashes())
 	for _, m := range l.Migrations {
 		e.member(fmt.Sprintf("migrations %s %d %s", m.Feature, m.Version, m.File), m)
 	}

@@ -52,7 +52,7 @@ func (r *request) progress() error {
 	if err != nil {
 		return err
 	}
-	entries, err := await(r, "entries",
+	entries, err := r.await("entries",
 		func(ctx context.Context) (*[3]storage.Action, error) { return r.entries(ctx, id) })
 	if err != nil {
 		return err
@@ -98,7 +98,7 @@ func (r *request) auditLog() error {
 	if err != nil || skip < 0 || skip >= maxEntries {
 		return invalid("The page's position is not valid. Start from the first page.")
 	}
-	v, err := await(r, "log",
+	v, err := r.await("log",
 		func(ctx context.Context) (*auditView, error) { return r.readLog(ctx, skip) })
 	if err != nil {
 		return err

@@ -80,7 +80,7 @@ func (r *request) setDeadline() {
 // await returns the result of read. If that misses the page's deadline, read continues in the
 // background, await returns nil and the page polls. A poll that reaches another replica starts the
 // same read there.
-func await[T any](r *request, part string, read func(context.Context) (*T, error)) (*T, error) {
+func (r *request) await[T any](part string, read func(context.Context) (*T, error)) (*T, error) {
 	key := queryKey{r.Here(), part, r.ticket, r.Access, r.isUnmasked()}
 	q, started, err := r.query(key, func(ctx context.Context) (any, error) { return read(ctx) })
 	if err != nil {

@@ -129,7 +129,7 @@ func (r *request) confirm() error {
 	v := confirmView{bulk: b, Back: address(b.List.Name, back,
 		"row", "", "order", r.form.Get("order"), "after", r.form.Get("after"))}
 
-	v.Preview, err = await(r, "count",
+	v.Preview, err = r.await("count",
 		func(ctx context.Context) (*preview, error) { return r.preview(ctx, b) })
 	if err != nil {
 		return err

@@ -42,7 +42,7 @@ func (r *request) detail() error {
 	if err != nil {
 		return err
 	}
-	found, err := await(r, "records", func(ctx context.Context) (*[]record, error) {
+	found, err := r.await("records", func(ctx context.Context) (*[]record, error) {
 		records, err := r.find(ctx, id, true)
 		if err != nil {
 			return nil, err
@@ -62,7 +62,7 @@ func (r *request) detail() error {
 	}
 	v := detailView{ID: (*found)[0].ID, Records: *found} // id may be the published one
 	r.Section = v.Records[0].List.Name
-	v.Related, err = await(r, "related",
+	v.Related, err = r.await("related",
 		func(ctx context.Context) (*related, error) { return r.relate(ctx, *found) })
 	if err != nil {
 		return err

@@ -50,7 +50,7 @@ type failureGroup struct {
 }
 
 func (r *request) failures() error {
-	v, err := await(r, "groups", r.groupFailures)
+	v, err := r.await("groups", r.groupFailures)
 	if err != nil {
 		return err
 	}

@@ -35,7 +35,7 @@ func (r *request) keyPage() error {
 	if key == "" || len(key) > maxTerm || !storage.Storable(key) {
 		return invalid("Enter an id, or a key of up to %d bytes.", maxTerm)
 	}
-	v, err := await(r, "rows",
+	v, err := r.await("rows",
 		func(ctx context.Context) (*keyView, error) { return r.readKey(ctx, key) })
 	if err != nil {
 		return err

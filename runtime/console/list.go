@@ -86,7 +86,7 @@ func (r *request) list(l *list) error {
 		t.Ticks = len(v.Actions) > 0
 	}
 
-	v.Table, err = await(r, "rows",
+	v.Table, err = r.await("rows",
 		func(ctx context.Context) (*table, error) { return t, r.fill(ctx, t, f, after) })
 	if err != nil {
 		return err

@@ -26,7 +26,7 @@ func (m memoryKeys[Tx]) ReadKey(_ context.Context, id []byte) (keystore.Record, 
 func (m memoryKeys[Tx]) ClaimKey(ctx context.Context, p keystore.ClaimParams[Tx]) error {
 	stored, _ := m.ReadKey(ctx, p.ID)
 	rollBack := m.recorder.Savepoint()
-	return enclosing.RecordTransaction(m.recorder, func(tx Tx) error {
+	return m.recorder.RecordTransaction(func(tx Tx) error {
 		return p.Run(keystore.Claim[Tx]{
 			Record: stored, Tx: tx, Locked: true,
 			Undo: func() error {

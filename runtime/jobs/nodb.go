@@ -12,7 +12,7 @@ import (
 // recordJobs validates jobs, and records them instead of enqueueing them.
 func recordJobs[A Args](r *enclosing.Recorder, o options, all ...A) ([]Ref, error) {
 	refs := make([]Ref, len(all))
-	return refs, enclosing.RecordTransaction(r, func(any) error {
+	return refs, r.RecordTransaction(func(any) error {
 		for i, args := range all {
 			d, err := o.draft(args)
 			if err != nil {
@@ -31,7 +31,7 @@ func withoutRunner(ctx context.Context, f func(tx any) (any, error)) error {
 	if r == nil {
 		return errors.New("jobs: this job was not started by a runner; see jobstest.Drain")
 	}
-	return enclosing.RecordTransaction(r, func(tx any) error {
+	return r.RecordTransaction(func(tx any) error {
 		result, err := f(tx)
 		if result != nil {
 			r.Write(enclosing.RecordedResult{Value: result})

@@ -40,7 +40,7 @@ func (r *Recording) Context() context.Context { return r.ctx }
 func (r *Recording) RequireEnqueued(want ...outbox.Event) []outbox.Message {
 	r.t.Helper()
 	var all []outbox.Message
-	for _, row := range slices.Concat(enclosing.RecordedIn[[]storage.Row](r.recorder)...) {
+	for _, row := range slices.Concat(r.recorder.Recorded[[]storage.Row]()...) {
 		m, err := memstore.MessageOf(row, time.Now())
 		if err != nil {
 			r.t.Fatalf("outboxtest: %v", err)
@@ -55,7 +55,7 @@ func (r *Recording) RequireEnqueued(want ...outbox.Event) []outbox.Message {
 
 // Jobs returns the arguments of the enqueued jobs, in order.
 func (r *Recording) Jobs() (args []any) {
-	for _, job := range enclosing.RecordedIn[enclosing.RecordedJob](r.recorder) {
+	for _, job := range r.recorder.Recorded[enclosing.RecordedJob]() {
 		args = append(args, job.Args)
 	}
 	return args
@@ -63,7 +63,7 @@ func (r *Recording) Jobs() (args []any) {
 
 // Results returns the results that jobs have passed to Complete, in order.
 func (r *Recording) Results() (results []any) {
-	for _, result := range enclosing.RecordedIn[enclosing.RecordedResult](r.recorder) {
+	for _, result := range r.recorder.Recorded[enclosing.RecordedResult]() {
 		results = append(results, result.Value)
 	}
 	return results

@@ -67,8 +67,8 @@ func (r *Recorder) Write(v any) {
 	r.written = append(r.written, v)
 }
 
-// RecordedIn returns the recorded values of one type, in order.
-func RecordedIn[T any](r *Recorder) (all []T) {
+// Recorded returns the recorded values of one type, in order.
+func (r *Recorder) Recorded[T any]() (all []T) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, v := range r.written {
@@ -92,7 +92,7 @@ func (r *Recorder) Savepoint() (rollBack func()) {
 }
 
 // RecordTransaction calls f, and forgets what f wrote if it fails.
-func RecordTransaction[Tx any](r *Recorder, f func(Tx) error) error {
+func (r *Recorder) RecordTransaction[Tx any](f func(Tx) error) error {
 	rollBack := r.Savepoint()
 	tx, _ := r.Tx.(Tx)
 	err := f(tx)

@@ -58,7 +58,7 @@ func (t *Transport) Check(
 // settings returns a name for the server that has a stream, and what INFO and CONFIG GET say about
 // it. Managed services often refuse one of the two, so the result may be incomplete.
 func (s *server) settings(ctx context.Context, stream string) (map[string]string, error) {
-	return call(ctx, s, func(c *client) (map[string]string, error) {
+	return s.call(ctx, func(c *client) (map[string]string, error) {
 		primary, err := c.primaryOf(ctx, stream)
 		if err != nil {
 			return nil, err

@@ -90,7 +90,7 @@ func (p *publisher) publishEncoded(ctx context.Context, batch []*outbox.Message)
 	}
 
 	topic := batch[0].Topic // a batch has only one
-	isStored, err := call(ctx, p.server, func(c *client) ([]bool, error) {
+	isStored, err := p.server.call(ctx, func(c *client) ([]bool, error) {
 		return p.send(ctx, c, topic, commands)
 	})
 	for n, i := range places {

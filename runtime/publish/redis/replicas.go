@@ -27,7 +27,7 @@ func (s *server) requiredReplicas(
 	if config.Replicas > 0 || config.AcceptLoss {
 		return config.Replicas, nil
 	}
-	return call(ctx, s, func(c *client) (int, error) {
+	return s.call(ctx, func(c *client) (int, error) {
 		primary, err := c.primaryOf(ctx, stream)
 		if err != nil {
 			return 0, err

@@ -54,7 +54,7 @@ func (t *Transport) recordedRetention(ctx context.Context, stream string) (time.
 func (t *Transport) recordRetention(ctx context.Context, stream string, options ...any) {
 	set := []any{"set", retentionKey(stream), t.config.Retention.String(), "ex", 24 * 60 * 60}
 	set = append(set, options...)
-	_, _ = call(ctx, t.server, func(c *client) (any, error) { return c.Do(ctx, set...).Result() })
+	_, _ = t.server.call(ctx, func(c *client) (any, error) { return c.Do(ctx, set...).Result() })
 }
 
 // keepTrimming trims a stream until ctx ends, and calls reportTried after each attempt. It logs

@@ -47,14 +47,14 @@ func (s *server) run(
 	if on.group != "" {
 		keys = append(keys, on.key(""), on.key(":loss"), on.key(":known"))
 	}
-	return redis.NewCmdResult(call(ctx, s, func(c *client) (any, error) {
+	return redis.NewCmdResult(s.call(ctx, func(c *client) (any, error) {
 		return script.Run(ctx, c, keys, append([]any{on.group}, args...)...).Result()
 	}))
 }
 
 // get returns a key's value, or "" if the key does not exist or the user may not read it.
 func (s *server) get(ctx context.Context, key string) (string, error) {
-	value, err := call(ctx, s, func(c *client) (string, error) { return c.Get(ctx, key).Result() })
+	value, err := s.call(ctx, func(c *client) (string, error) { return c.Get(ctx, key).Result() })
 	if errors.Is(err, redis.Nil) || isRefusal(err) {
 		return "", nil
 	}

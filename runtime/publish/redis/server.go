@@ -43,7 +43,7 @@ func (c *client) primaryOf(ctx context.Context, stream string) (*redis.Client, e
 
 // call runs request with the server's client. It returns as soon as ctx ends, which go-redis does
 // not do, so request must share no memory with the caller.
-func call[T any](ctx context.Context, s *server, request func(*client) (T, error)) (T, error) {
+func (s *server) call[T any](ctx context.Context, request func(*client) (T, error)) (T, error) {
 	var result, zero T
 	done := make(chan error, 1)
 	go func() {

@@ -123,7 +123,7 @@ func (s *session) acknowledge(ctx context.Context) error {
 		return nil
 	}
 
-	_, err := call(ctx, s.server, func(c *client) (int64, error) {
+	_, err := s.server.call(ctx, func(c *client) (int64, error) {
 		return c.XAck(ctx, s.stream, s.group, ids...).Result()
 	})
 	if err != nil {
@@ -176,7 +176,7 @@ func (s *session) read(ctx context.Context) ([]any, error) {
 		args := &redis.XReadArgs{
 			Streams: []string{s.stream, s.cursor}, Count: 1, Block: time.Second,
 		}
-		_, err := call(ctx, s.server, func(c *client) (any, error) {
+		_, err := s.server.call(ctx, func(c *client) (any, error) {
 			return c.XRead(ctx, args).Result()
 		})
 		if isFailure(err) {

@@ -49,7 +49,7 @@ func AtomicallyAt[Tx any](
 	}
 	if recorder := enclosing.RecorderOf(bell); recorder != nil {
 		call.Open(tx)
-		err = enclosing.RecordTransaction(recorder,
+		err = recorder.RecordTransaction(
 			func(Tx) error { return call.Finish(call.Limit, f(call.Ctx, tx)) })
 	} else {
 		send := func(ctx context.Context, verb string) error {

@@ -34,7 +34,7 @@ func Transact[Tx any](
 	bell *storage.Doorbell, f func(Tx) error, transact func(func(Tx) error) error,
 ) (err error) {
 	if recorder := enclosing.RecorderOf(bell); recorder != nil {
-		return enclosing.RecordTransaction(recorder, f)
+		return recorder.RecordTransaction(f)
 	}
 	writes := (*wake.Bell)(bell).Hold()
 	defer func() { writes.End(err == nil) }()

@@ -26,7 +26,7 @@ func (s *Store) claimKey(ctx context.Context, p keyParams) error {
 		}
 		key := s.keyQueries(ctx, db, p)
 		key.Read = func() (keystore.Record, error) { // the handler follows if the key has expired
-			return readAside(ctx, s, db,
+			return s.readAside(ctx, db,
 				func(ctx context.Context, db *queries) (keystore.Record, error) {
 					return s.keyRecord(db.ReadKey(ctx, p.ID))
 				})
@@ -68,7 +68,7 @@ func insertKey(ctx context.Context, db *queries, q outboxdb.InsertKeyParams) (bo
 func (s Keys[Tx]) SweepRecentKeys(
 	ctx context.Context, within time.Duration, limit int,
 ) (int, error) {
-	n, err := change(ctx, s.Store, (*queries).SweepRecentKeys,
+	n, err := s.change(ctx, (*queries).SweepRecentKeys,
 		outboxdb.SweepRecentKeysParams{WithinUs: within.Microseconds(), Count: toInt(limit)})
 	return int(n), s.failed("idempotency: sweep", err)
 }

@@ -35,7 +35,7 @@ func (s *Store) claimEvent(
 // Above READ COMMITTED it would lock that row, which the relay updates, until the handler ends.
 func (s *Store) checkBeforeClaim(ctx context.Context, db *queries) error {
 	return s.checked.Do(func() error {
-		_, err := readAside(ctx, s, db, func(ctx context.Context, db *queries) (any, error) {
+		_, err := s.readAside(ctx, db, func(ctx context.Context, db *queries) (any, error) {
 			return nil, s.checkTables(ctx, db)
 		})
 		return err

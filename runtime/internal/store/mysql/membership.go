@@ -22,7 +22,7 @@ func (s *Store) Join(ctx context.Context, p storage.JoinParams) (storage.JoinRes
 
 // Check implements storage.Store.
 func (s *Store) Check(ctx context.Context, p storage.CheckParams) (storage.CheckResult, error) {
-	r, err := onPrimary(ctx, s, (*queries).CheckRelay, p.Relay[:])
+	r, err := s.onPrimary(ctx, (*queries).CheckRelay, p.Relay[:])
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		return storage.CheckResult{}, storage.ErrLeaseLost

@@ -17,8 +17,8 @@ import (
 func (s *Store) endOfOutbox(context.Context) (int64, error) { return math.MaxInt64, nil }
 
 // readDurable calls read, and makes sure that a crash cannot undo the rows that it returns.
-func readDurable[R any](
-	ctx context.Context, s *Store, read func(*queries) ([]R, error),
+func (s *Store) readDurable[R any](
+	ctx context.Context, read func(*queries) ([]R, error),
 ) (rows []R, err error) {
 	err = s.server.WithConn(ctx, func(conn *sql.Conn) (err error) {
 		db := s.queriesOn(conn)
@@ -54,10 +54,10 @@ func (s *Store) Watermark(
 	}
 	result, err := autoinc.Source{
 		Highest: func(ctx context.Context, after int64) (int64, error) {
-			return onPrimary(ctx, s, (*queries).HighestSeq, after)
+			return s.onPrimary(ctx, (*queries).HighestSeq, after)
 		},
 		Committed: func(ctx context.Context, after, upTo, limit int64) ([]int64, error) {
-			return onPrimary(ctx, s, (*queries).ListSeqs, seqRange(after, upTo, limit))
+			return s.onPrimary(ctx, (*queries).ListSeqs, seqRange(after, upTo, limit))
 		},
 		Dirty: s.listDirty, DirtyRows: s.listDirtyRows, Late: s.listLate, Now: time.Now,
 	}.Watermark(ctx, p)
@@ -65,8 +65,8 @@ func (s *Store) Watermark(
 }
 
 // onPrimary runs a query that a former primary must not answer.
-func onPrimary[P, R any](
-	ctx context.Context, s *Store, query func(*queries, context.Context, P) (R, error), params P,
+func (s *Store) onPrimary[P, R any](
+	ctx context.Context, query func(*queries, context.Context, P) (R, error), params P,
 ) (result R, err error) {
 	err = s.server.WithConn(ctx, func(conn *sql.Conn) (err error) {
 		result, err = query(s.queriesOn(conn), ctx, params)
@@ -108,7 +108,7 @@ func (s *Store) listDirty(
 }
 
 func (s *Store) listLate(ctx context.Context, seqs []int64) (committed, slow []int64, _ error) {
-	rows, err := onPrimary(ctx, s, (*queries).FindLateSeqs, seqs)
+	rows, err := s.onPrimary(ctx, (*queries).FindLateSeqs, seqs)
 	for _, r := range rows {
 		if r.Reported == 1 {
 			slow = append(slow, r.Seq)

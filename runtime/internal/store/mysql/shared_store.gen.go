@@ -134,8 +134,8 @@ func (s *Store) failed(operation string, err error) error {
 }
 
 // change runs a query that writes: a method of queries, or a function of the same shape.
-func change[P, R any](
-	ctx context.Context, s *Store, query func(*queries, context.Context, P) (R, error), params P,
+func (s *Store) change[P, R any](
+	ctx context.Context, query func(*queries, context.Context, P) (R, error), params P,
 ) (result R, err error) {
 	err = s.write(ctx, func(db *queries) (err error) {
 		result, err = query(db, ctx, params)
@@ -167,12 +167,12 @@ func schemaVersions(ctx context.Context, db *queries) ([]storage.SchemaVersion, 
 	return found, err
 }
 
-func itemsOf[R eventRows](s *Store, rows []*R) []storage.Item {
-	return adapter.Map(rows, func(row *R) storage.Item { return itemOf(s, row) })
+func (s *Store) itemsOf[R eventRows](rows []*R) []storage.Item {
+	return adapter.Map(rows, func(row *R) storage.Item { return s.itemOf(row) })
 }
 
 // itemOf converts a row of any query that reads events.
-func itemOf[R eventRows](s *Store, row *R) storage.Item {
+func (s *Store) itemOf[R eventRows](row *R) storage.Item {
 	r := eventRow(*row)
 	i := storage.Item{
 		Message: storage.Message{

@@ -72,8 +72,8 @@ func (s *Store) queriesOn(conn outboxdb.DBTX) *queries {
 // readAside makes a read that precedes a handler in the transaction of db. Above READ COMMITTED, it
 // prefers another connection. The read would otherwise lock its rows, or start the snapshot before
 // the handler has taken its locks, so that the handler would miss what their holders commit.
-func readAside[R any](
-	ctx context.Context, s *Store, db *queries, read func(context.Context, *queries) (R, error),
+func (s *Store) readAside[R any](
+	ctx context.Context, db *queries, read func(context.Context, *queries) (R, error),
 ) (result R, err error) {
 	onAnother := func(ctx context.Context, conn innodb.Querier) error {
 		result, err = read(ctx, s.queriesOn(conn))

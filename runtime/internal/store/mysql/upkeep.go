@@ -38,6 +38,6 @@ func (db *queries) CountBacklog(ctx context.Context, n int64) ([]*outboxdb.Count
 }
 
 func (s *Store) purgeSent(ctx context.Context, p storage.PurgeParams) (int64, error) {
-	return change(ctx, s, (*queries).PurgeSent,
+	return s.change(ctx, (*queries).PurgeSent,
 		outboxdb.PurgeSentParams{Before: toTime(p.Before), Count: toInt(p.Limit)})
 }

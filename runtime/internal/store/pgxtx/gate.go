@@ -132,7 +132,7 @@ func (h *handle) do(f func() error) error {
 }
 
 // get is do for a function with a result.
-func get[R any](h *handle, f func() (R, error)) (result R, err error) {
+func (h *handle) get[R any](f func() (R, error)) (result R, err error) {
 	err = h.do(func() error { result, err = f(); return err })
 	return result, err
 }

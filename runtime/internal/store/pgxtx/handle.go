@@ -21,7 +21,7 @@ type handle struct {
 }
 
 func (h *handle) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
-	return get(h, func() (tag pgconn.CommandTag, _ error) {
+	return h.get(func() (tag pgconn.CommandTag, _ error) {
 		joined, err := h.t.route(ctx, &pgx.QueuedQuery{SQL: sql, Arguments: args})
 		switch {
 		case err != nil:
@@ -65,7 +65,7 @@ func (h *handle) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row 
 func (h *handle) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults {
 	hasCallback := func(q *pgx.QueuedQuery) bool { return q.Fn != nil }
 	r := &results{h: h, callsBack: slices.ContainsFunc(b.QueuedQueries, hasCallback)}
-	r.BatchResults, r.err = get(h, func() (pgx.BatchResults, error) {
+	r.BatchResults, r.err = h.get(func() (pgx.BatchResults, error) {
 		if joined, err := h.t.route(ctx, b.QueuedQueries...); joined != nil || err != nil {
 			return joined, err
 		}
@@ -78,8 +78,8 @@ func (h *handle) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults {
 }
 
 // flushed is get for calls that cannot join the pending statements.
-func flushed[R any](ctx context.Context, h *handle, f func() (R, error)) (R, error) {
-	return get(h, func() (none R, _ error) {
+func (h *handle) flushed[R any](ctx context.Context, f func() (R, error)) (R, error) {
+	return h.get(func() (none R, _ error) {
 		if err := h.t.precede(ctx); err != nil {
 			return none, err
 		}
@@ -90,19 +90,19 @@ func flushed[R any](ctx context.Context, h *handle, f func() (R, error)) (R, err
 func (h *handle) CopyFrom(
 	ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource,
 ) (int64, error) {
-	return flushed(ctx, h,
+	return h.flushed(ctx,
 		func() (int64, error) { return h.Tx.CopyFrom(ctx, table, columns, rows) })
 }
 
 func (h *handle) Prepare(
 	ctx context.Context, name, sql string,
 ) (*pgconn.StatementDescription, error) {
-	return flushed(ctx, h,
+	return h.flushed(ctx,
 		func() (*pgconn.StatementDescription, error) { return h.Tx.Prepare(ctx, name, sql) })
 }
 
 func (h *handle) Begin(ctx context.Context) (pgx.Tx, error) {
-	return get(h, func() (pgx.Tx, error) {
+	return h.get(func() (pgx.Tx, error) {
 		if err := h.t.expose(ctx); err != nil { // a rollback would undo a later guard
 			return nil, err
 		}
@@ -115,7 +115,7 @@ func (h *handle) Begin(ctx context.Context) (pgx.Tx, error) {
 }
 
 func (h *handle) LargeObjects() pgx.LargeObjects {
-	objects, err := flushed(h.t.ctx, h, func() (pgx.LargeObjects, error) {
+	objects, err := h.flushed(h.t.ctx, func() (pgx.LargeObjects, error) {
 		h.t.escaped = true
 		return h.Tx.LargeObjects(), nil
 	})

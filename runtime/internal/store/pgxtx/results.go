@@ -33,7 +33,7 @@ func (h *handle) query(open func(*rows) error) (pgx.Rows, error) {
 }
 
 func (r *rows) Next() bool {
-	more, _ := get(r.h, func() (bool, error) { return r.Rows.Next(), nil })
+	more, _ := r.h.get(func() (bool, error) { return r.Rows.Next(), nil })
 	if !more {
 		r.Close()
 	}
@@ -52,7 +52,7 @@ func (r *rows) Close() {
 }
 
 func (r *rows) Err() error             { return cmp.Or(r.err, r.Rows.Err()) }
-func (r *rows) Values() ([]any, error) { return get(r.h, r.Rows.Values) }
+func (r *rows) Values() ([]any, error) { return r.h.get(r.Rows.Values) }
 
 func (r *rows) Scan(dest ...any) error {
 	err := r.h.do(func() error { return r.h.scan(r.Rows, dest) })
@@ -115,7 +115,7 @@ type results struct {
 }
 
 func (r *results) Exec() (pgconn.CommandTag, error) {
-	tag, err := get(r.h, r.BatchResults.Exec)
+	tag, err := r.h.get(r.BatchResults.Exec)
 	return tag, cmp.Or(r.err, err)
 }
 
@@ -127,7 +127,7 @@ func (r *results) Query() (pgx.Rows, error) {
 }
 
 func (r *results) QueryRow() pgx.Row {
-	next, err := get(r.h, func() (pgx.Row, error) { return r.BatchResults.QueryRow(), r.err })
+	next, err := r.h.get(func() (pgx.Row, error) { return r.BatchResults.QueryRow(), r.err })
 	return &row{Row: next, h: r.h, err: err}
 }
 

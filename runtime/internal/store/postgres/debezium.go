@@ -21,7 +21,7 @@ func (s Capture[Tx]) SweepEvents(
 ) (storage.SweepEventsResult, error) {
 	if len(p.Overtaken) > 0 {
 		seqs := adapter.Map(p.Overtaken, func(e storage.Sighting) int64 { return e.Seq })
-		_, err := change(ctx, s.Store, (*queries).MarkOvertaken,
+		_, err := s.change(ctx, (*queries).MarkOvertaken,
 			outboxdb.MarkOvertakenParams{Reason: storage.Overtaken, Seqs: toList(seqs)})
 		if err != nil {
 			return storage.SweepEventsResult{}, s.failed("outbox: mark overtaken events", err)
@@ -32,7 +32,7 @@ func (s Capture[Tx]) SweepEvents(
 	for _, e := range p.Seen {
 		seqs, ids, writers = append(seqs, e.Seq), append(ids, e.ID), append(writers, e.Transaction)
 	}
-	rows, err := change(ctx, s.Store, (*queries).SweepEvents, outboxdb.SweepEventsParams{
+	rows, err := s.change(ctx, (*queries).SweepEvents, outboxdb.SweepEventsParams{
 		Seqs: toList(seqs), Ids: toIDs(ids), Writers: toList(writers),
 		Retain: s.settings.Retention > 0,
 	})
@@ -54,7 +54,7 @@ func (s Capture[Tx]) ResendEvents(
 	ctx context.Context, p storage.ResendEventsParams,
 ) (storage.ResendEventsResult, error) {
 	ids, seqs := adapter.Selection(nil, p.At)
-	n, err := change(ctx, s.Store, (*queries).ResendEvents,
+	n, err := s.change(ctx, (*queries).ResendEvents,
 		outboxdb.ResendEventsParams{Ids: toIDs(ids), Seqs: toList(seqs)})
 	return storage.ResendEventsResult{Resent: int(n)}, s.failed("outbox: resend events", err)
 }

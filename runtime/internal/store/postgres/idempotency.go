@@ -23,7 +23,7 @@ func (s *Store) handlerMayQueue() bool { return s.pool.isBusy() }
 func (s Keys[Tx]) SweepRecentKeys(
 	ctx context.Context, within time.Duration, limit int,
 ) (int, error) {
-	n, err := change(ctx, s.Store, (*queries).SweepRecentKeys,
+	n, err := s.change(ctx, (*queries).SweepRecentKeys,
 		outboxdb.SweepRecentKeysParams{WithinUs: within.Microseconds(), Count: toInt(limit)})
 	return int(n), s.failed("idempotency: sweep", err)
 }

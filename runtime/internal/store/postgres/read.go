@@ -32,7 +32,7 @@ func (s *Store) readShards(
 ) (storage.ReadResult, error) {
 	if status == nil {
 		rows, err := s.db.ReadShards(ctx, q)
-		return storage.ReadResult{Items: appendItems(s, buffer, rows)}, err
+		return storage.ReadResult{Items: s.appendItems(buffer, rows)}, err
 	}
 	rows, err := s.db.ReadShardsWithStatus(ctx, outboxdb.ReadShardsWithStatusParams{
 		Shards: q.Shards, Afters: q.Afters, Limits: q.Limits, Known: q.Known, MaxBytes: q.MaxBytes,
@@ -42,13 +42,13 @@ func (s *Store) readShards(
 	if err != nil {
 		return storage.ReadResult{}, err
 	}
-	return adapter.SplitStatus(appendItems(s, buffer, rows), s.pool.countConnections())
+	return adapter.SplitStatus(s.appendItems(buffer, rows), s.pool.countConnections())
 }
 
-func appendItems[R eventRows](s *Store, items []storage.Item, rows []*R) []storage.Item {
+func (s *Store) appendItems[R eventRows](items []storage.Item, rows []*R) []storage.Item {
 	items = slices.Grow(items, len(rows))
 	for _, row := range rows {
-		items = append(items, itemOf(s, row))
+		items = append(items, s.itemOf(row))
 	}
 	return items
 }
@@ -62,7 +62,7 @@ func (s *Store) ReadDue(
 		Shards: shards, Afters: afters, Limits: limits, Known: p.Known, Since: toTime(p.Since),
 		MaxBytes: int64(p.MaxBytes),
 	})
-	return storage.ReadDueResult{Items: itemsOf(s, rows)},
+	return storage.ReadDueResult{Items: s.itemsOf(rows)},
 		s.failed("outbox: read due events", err)
 }
 
@@ -90,7 +90,7 @@ func (s *Store) ReadKeys(
 		q.Limits = append(q.Limits, toInt(k.Limit))
 	}
 	rows, err := s.db.ReadKeys(ctx, q)
-	return storage.ReadKeysResult{Items: itemsOf(s, rows)},
+	return storage.ReadKeysResult{Items: s.itemsOf(rows)},
 		s.failed("outbox: read keys", err)
 }
 

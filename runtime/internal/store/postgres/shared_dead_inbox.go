@@ -169,7 +169,7 @@ func (s Inbox[Tx]) ReadMessagePayloads(
 func (s Inbox[Tx]) ReplayDeadMessages(
 	ctx context.Context, p inboxstore.ReplayDeadMessagesParams,
 ) (inboxstore.ReplayDeadMessagesResult, error) {
-	n, err := change(ctx, s.Store, (*queries).ReplayDeadMessages, outboxdb.ReplayDeadMessagesParams{
+	n, err := s.change(ctx, (*queries).ReplayDeadMessages, outboxdb.ReplayDeadMessagesParams{
 		Consumer: p.Consumer, Ids: toIDs(p.IDs), Numbers: toList(p.Numbers),
 	})
 	return inboxstore.ReplayDeadMessagesResult{Replaying: affected(n)},
@@ -180,7 +180,7 @@ func (s Inbox[Tx]) ReplayDeadMessages(
 func (s Inbox[Tx]) MarkReplay(
 	ctx context.Context, p inboxstore.MarkReplayParams,
 ) (inboxstore.MarkReplayResult, error) {
-	n, err := change(ctx, s.Store, (*queries).MarkReplay, outboxdb.MarkReplayParams{
+	n, err := s.change(ctx, (*queries).MarkReplay, outboxdb.MarkReplayParams{
 		Consumer: p.Consumer, EventID: toID(p.Event), Version: toInt(p.Version),
 		Replaying: toBool(p.Replaying), LastError: p.Error,
 	})
@@ -191,7 +191,7 @@ func (s Inbox[Tx]) MarkReplay(
 func (s Inbox[Tx]) DiscardDeadMessages(
 	ctx context.Context, p inboxstore.DiscardDeadMessagesParams,
 ) (inboxstore.DiscardDeadMessagesResult, error) {
-	n, err := change(ctx, s.Store, discardDeadMessages, outboxdb.DiscardDeadMessagesParams{
+	n, err := s.change(ctx, discardDeadMessages, outboxdb.DiscardDeadMessagesParams{
 		Consumer: p.Consumer, Ids: toIDs(p.IDs), Numbers: toList(p.Numbers),
 		SkipReplays: toBool(p.SkipReplays),
 	})

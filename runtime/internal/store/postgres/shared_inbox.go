@@ -82,7 +82,7 @@ func (s Inbox[Tx]) CountFailure(
 func (s Inbox[Tx]) BeginAttempt(
 	ctx context.Context, p inboxstore.BeginAttemptParams,
 ) (inboxstore.BeginAttemptResult, error) {
-	n, err := change(ctx, s.Store, (*queries).BeginAttempt, outboxdb.BeginAttemptParams{
+	n, err := s.change(ctx, (*queries).BeginAttempt, outboxdb.BeginAttemptParams{
 		Consumer: p.Consumer, EventID: toID(p.Event), Version: toInt(p.Version),
 		Below: toInt(p.Below),
 	})
@@ -166,7 +166,7 @@ func (s *Store) forgetInOrder(
 	if err := adapter.UnlessDenied(s.advanceHorizon(ctx, q)); err != nil {
 		return inboxstore.ForgetResult{}, err
 	}
-	n, err := change(ctx, s, (*queries).ForgetEvents, q)
+	n, err := s.change(ctx, (*queries).ForgetEvents, q)
 	return inboxstore.ForgetResult{Forgotten: int(n), Next: next}, err
 }
 
@@ -194,7 +194,7 @@ func (s Inbox[Tx]) ReadHorizon(
 		return inboxstore.ReadHorizonResult{HandledAt: cmp.Or(adapter.Map(rows, fromTime)...)},
 			s.failed("inbox: look for forgotten events", err)
 	}
-	return readAside(ctx, s.Store, s.queriesIn(tx), read)
+	return s.readAside(ctx, s.queriesIn(tx), read)
 }
 
 // SetAttempts implements inbox.Store.

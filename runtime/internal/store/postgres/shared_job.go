@@ -46,8 +46,8 @@ func (s *Store) jobsIn(conn outboxdb.DBTX) jobQueries {
 }
 
 // changeJobs is like change for q's connection.
-func changeJobs[P, R any](
-	ctx context.Context, q jobQueries, query func(*queries, context.Context, P) (R, error), p P,
+func (q jobQueries) changeJobs[P, R any](
+	ctx context.Context, query func(*queries, context.Context, P) (R, error), p P,
 ) (result R, err error) {
 	if q.write == nil {
 		return query(q.db, ctx, p)
@@ -68,7 +68,7 @@ func (q jobQueries) Now(ctx context.Context) (time.Time, error) {
 }
 
 func (q jobQueries) Insert(ctx context.Context, j jobstore.NewJob) (bool, error) {
-	n, err := changeJobs(ctx, q, (*queries).InsertJob, newJob(j))
+	n, err := q.changeJobs(ctx, (*queries).InsertJob, newJob(j))
 	return n == 1, q.s.failed("jobs: enqueue", err)
 }
 
@@ -82,7 +82,7 @@ func newJob(j jobstore.NewJob) outboxdb.InsertJobParams {
 }
 
 func (q jobQueries) Claim(ctx context.Context, c jobstore.Claim) ([]jobstore.Claimed, error) {
-	rows, err := changeJobs(ctx, q, (*queries).ClaimJobs, outboxdb.ClaimJobsParams{
+	rows, err := q.changeJobs(ctx, (*queries).ClaimJobs, outboxdb.ClaimJobsParams{
 		Queue: c.Queue, Priority: toInt(c.Priority), Types: toList(c.Types), Count: toInt(c.Limit),
 		AfterAt: toTime(c.After.At), AfterSeq: c.After.Seq,
 		Fence: c.Fence, LeaseUs: c.Lease.Microseconds(),
@@ -109,7 +109,7 @@ func (q jobQueries) Candidates(
 func (q jobQueries) Start(
 	ctx context.Context, c jobstore.Claim, seqs []int64,
 ) ([]jobstore.Claimed, error) {
-	rows, err := changeJobs(ctx, q, (*queries).StartJobs, outboxdb.StartJobsParams{
+	rows, err := q.changeJobs(ctx, (*queries).StartJobs, outboxdb.StartJobsParams{
 		Seqs: toList(seqs), Fence: c.Fence, LeaseUs: c.Lease.Microseconds(),
 		MaxPayload: int64(c.MaxPayload),
 	})
@@ -208,7 +208,7 @@ func (q jobQueries) Move(
 	ctx context.Context, refs []jobstore.Ref, m jobstore.Move,
 ) ([]int64, error) {
 	f := fencedJobs(refs, m.From)
-	seqs, err := changeJobs(ctx, q, (*queries).MoveJobs, outboxdb.MoveJobsParams{
+	seqs, err := q.changeJobs(ctx, (*queries).MoveJobs, outboxdb.MoveJobsParams{
 		Seqs: f.Seqs, Fences: f.Fences, FromState: f.FromState, ToState: string(m.To),
 		Outcome: string(m.Outcome), DelayUs: m.Delay.Microseconds(), AnyTime: toBool(!m.OnlyDue),
 		Afresh: toBool(m.Reset), Refund: toBool(m.Refund), Unfinished: toBool(m.To.Unfinished()),
@@ -222,12 +222,12 @@ func (q jobQueries) Move(
 func (q jobQueries) Delete(
 	ctx context.Context, refs []jobstore.Ref, from jobstore.State,
 ) ([]int64, error) {
-	seqs, err := changeJobs(ctx, q, (*queries).DeleteJobs, fencedJobs(refs, from))
+	seqs, err := q.changeJobs(ctx, (*queries).DeleteJobs, fencedJobs(refs, from))
 	return seqs, q.s.failed("jobs: delete", err)
 }
 
 func (q jobQueries) Complete(ctx context.Context, j jobstore.Ref) (bool, error) {
-	n, err := changeJobs(ctx, q, (*queries).CompleteJob,
+	n, err := q.changeJobs(ctx, (*queries).CompleteJob,
 		outboxdb.CompleteJobParams{Seq: j.Seq, Fence: j.Fence})
 	return n == 1, q.s.failed("jobs: complete", err)
 }
@@ -315,7 +315,7 @@ func (q jobQueries) NextQueue(ctx context.Context, after string) (string, error)
 func (q jobQueries) Lock(ctx context.Context, name string) (c jobstore.Control, err error) {
 	rows, err := q.db.LockJobControl(ctx, name)
 	if err == nil && len(rows) == 0 {
-		if _, err = changeJobs(ctx, q, (*queries).InsertJobControl, name); err == nil {
+		if _, err = q.changeJobs(ctx, (*queries).InsertJobControl, name); err == nil {
 			rows, err = q.db.LockJobControl(ctx, name)
 		}
 	}
@@ -327,7 +327,7 @@ func (q jobQueries) Lock(ctx context.Context, name string) (c jobstore.Control, 
 }
 
 func (q jobQueries) SetControl(ctx context.Context, c jobstore.Control) error {
-	_, err := changeJobs(ctx, q, (*queries).SetJobControl, outboxdb.SetJobControlParams{
+	_, err := q.changeJobs(ctx, (*queries).SetJobControl, outboxdb.SetJobControlParams{
 		Name: c.Name, Paused: toBool(c.Paused), LastTick: toTime(c.LastTick),
 	})
 	return q.s.failed("jobs: update "+c.Name, err)

@@ -14,13 +14,13 @@ func (q jobQueries) Track(ctx context.Context, seqs []int64, postponed bool) err
 	track := func(db *queries, ctx context.Context, p outboxdb.TrackJobsParams) (any, error) {
 		return nil, db.TrackJobs(ctx, p)
 	}
-	_, err := changeJobs(ctx, q, track,
+	_, err := q.changeJobs(ctx, track,
 		outboxdb.TrackJobsParams{Seqs: toList(seqs), Postponed: toBool(postponed)})
 	return q.s.failed("jobs: track", err)
 }
 
 func (q jobQueries) Untrack(ctx context.Context, seqs []int64) error {
-	_, err := changeJobs(ctx, q, (*queries).UntrackJobs, toList(seqs))
+	_, err := q.changeJobs(ctx, (*queries).UntrackJobs, toList(seqs))
 	return q.s.failed("jobs: stop tracking", err)
 }
 
@@ -54,7 +54,7 @@ func (q jobQueries) SaveNote(
 	save := func(db *queries, ctx context.Context, p outboxdb.SaveJobNoteParams) (any, error) {
 		return nil, db.SaveJobNote(ctx, p)
 	}
-	_, err := changeJobs(ctx, q, save, outboxdb.SaveJobNoteParams{
+	_, err := q.changeJobs(ctx, save, outboxdb.SaveJobNoteParams{
 		Seq: seq, Fence: n.Fence, BackoffUs: backoff.Microseconds(), Excused: toBool(n.Excused),
 		Excuses: toInt(n.Excuses), Death: n.Death, Permanent: toBool(n.Permanent),
 	})

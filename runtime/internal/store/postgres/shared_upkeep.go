@@ -14,7 +14,7 @@ import (
 
 // Renew implements storage.Store.
 func (s *Store) Renew(ctx context.Context, p storage.RenewParams) (storage.RenewResult, error) {
-	n, err := change(ctx, s, (*queries).RenewRelay,
+	n, err := s.change(ctx, (*queries).RenewRelay,
 		outboxdb.RenewRelayParams{Relay: toID(p.Relay), LeaseUs: p.Lease.Microseconds()})
 	if n == 0 {
 		return storage.RenewResult{}, cmp.Or(s.failed("outbox: renew", err), storage.ErrLeaseLost)
@@ -99,12 +99,12 @@ func (s *Store) purge(ctx context.Context, p storage.PurgeParams) (int64, error)
 		n, err := s.db.CountPurgeable(ctx, q.Before)
 		return n.Dead, err
 	case p.What == storage.PurgeDead:
-		return change(ctx, s, (*queries).PurgeDead, q)
+		return s.change(ctx, (*queries).PurgeDead, q)
 	case p.What == storage.PurgeActions && p.CountOnly:
 		n, err := s.db.CountPurgeable(ctx, q.Before)
 		return n.Actions, err
 	case p.What == storage.PurgeActions:
-		return change(ctx, s, (*queries).PurgeActions, outboxdb.PurgeActionsParams(q))
+		return s.change(ctx, (*queries).PurgeActions, outboxdb.PurgeActionsParams(q))
 	case !s.sql.Has(storedb.Retention):
 		return 0, storage.ErrUnsupported
 	case p.What == storage.PurgePublished && p.CountOnly:

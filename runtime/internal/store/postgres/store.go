@@ -87,8 +87,8 @@ func (s *Store) queriesIn(tx transaction) *queries { return s.queriesOn(s.connOf
 
 // readAside makes a read that precedes a handler in the transaction of db. Only MySQL needs another
 // connection for that.
-func readAside[R any](
-	ctx context.Context, _ *Store, db *queries, read func(context.Context, *queries) (R, error),
+func (*Store) readAside[R any](
+	ctx context.Context, db *queries, read func(context.Context, *queries) (R, error),
 ) (R, error) {
 	return read(ctx, db)
 }

@@ -24,7 +24,7 @@ func (s *Store) Read(ctx context.Context, p storage.ReadParams) (storage.ReadRes
 	}
 	for _, shards := range together {
 		var end storage.ReadEnd
-		items, err := readDurable(ctx, s, func(db *queries) (items []storage.Item, err error) {
+		items, err := s.readDurable(ctx, func(db *queries) (items []storage.Item, err error) {
 			items, end, err = s.readTogether(ctx, db, shards, p.Known, p.MaxBytes)
 			return items, err
 		})
@@ -64,7 +64,7 @@ func (s *Store) readTogether(
 	if len(rows) > 0 {
 		end.Seq = rows[len(rows)-1].Seq
 	}
-	return itemsOf(s, rows), end, nil
+	return s.itemsOf(rows), end, nil
 }
 
 // largestPayload returns each row's share of the bytes of several shards or keys.
@@ -82,7 +82,7 @@ func (s *Store) ReadDue(
 	for _, r := range p.Shards {
 		reads[int64(r.Shard)], upTo = &r, max(upTo, r.After)
 	}
-	rows, err := readDurable(ctx, s, func(db *queries) ([]*outboxdb.ReadDueRow, error) {
+	rows, err := s.readDurable(ctx, func(db *queries) ([]*outboxdb.ReadDueRow, error) {
 		return db.ReadDue(ctx, outboxdb.ReadDueParams{
 			UpTo: upTo, Shards: toList(numbers), Known: toList(p.Known), Count: limit,
 			Since: toTime(p.Since), MaxBytes: largestPayload(p.MaxBytes, len(p.Shards), limit),
@@ -95,7 +95,7 @@ func (s *Store) ReadDue(
 	for _, row := range rows {
 		if r := reads[row.Shard]; row.Seq <= r.After && r.Limit > 0 {
 			r.Limit--
-			items = append(items, itemOf(s, row))
+			items = append(items, s.itemOf(row))
 		}
 	}
 	return storage.ReadDueResult{Items: items}, nil
@@ -137,14 +137,14 @@ func (s *Store) readKeysFrom(
 	}
 	params.First, params.Keys = max(params.First, from), toList(names)
 	params.MaxBytes = largestPayload(p.MaxBytes, len(names), params.Count)
-	rows, err := readDurable(ctx, s, func(db *queries) ([]*outboxdb.ReadKeysRow, error) {
+	rows, err := s.readDurable(ctx, func(db *queries) ([]*outboxdb.ReadKeysRow, error) {
 		return db.ReadKeys(ctx, params)
 	})
 	for _, r := range rows {
 		next = r.Seq + 1
 		i, ok := wanted[place{r.Shard, r.Key}]
 		if ok && r.Seq >= keys[i].From && r.Seq <= keys[i].To && len(found[i]) < keys[i].Limit {
-			found[i] = append(found[i], itemOf(s, r))
+			found[i] = append(found[i], s.itemOf(r))
 		}
 	}
 	return next, len(rows) > 0 && int64(len(rows)) == params.Count, err

@@ -26,7 +26,7 @@ func (s *Store) maintainSent(ctx context.Context, retention time.Duration) error
 		return err
 	}
 	_, err = adapter.InChunks(func(limit int) (int, error) {
-		n, err := change(ctx, s, (*queries).PurgeSent,
+		n, err := s.change(ctx, (*queries).PurgeSent,
 			outboxdb.PurgeSentParams{Before: end, Count: toInt(limit)})
 		return int(n), err
 	})

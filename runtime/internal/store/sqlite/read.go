@@ -20,8 +20,8 @@ func (s *Store) Watermark(
 func (s *Store) endOfOutbox(ctx context.Context) (int64, error) { return s.lastSeq(ctx) }
 
 // readDurable calls read, and makes sure that a power cut cannot undo the rows that it returns.
-func readDurable[R any](
-	ctx context.Context, s *Store, read func(*queries) ([]R, error),
+func (s *Store) readDurable[R any](
+	ctx context.Context, read func(*queries) ([]R, error),
 ) ([]R, error) {
 	rows, err := read(s.db)
 	if err == nil && len(rows) > 0 {

@@ -45,5 +45,5 @@ func (s *Outbox[Tx]) ListEnqueued(
 func listVisible(ctx context.Context, s *Store, db *queries, newest int64) ([]storage.Item, error) {
 	rows, err := db.ListEnqueued(ctx, newest)
 	delayed, err2 := db.ListEnqueuedDelayed(ctx, newest)
-	return append(itemsOf(s, rows), itemsOf(s, delayed)...), cmp.Or(err, err2)
+	return append(s.itemsOf(rows), s.itemsOf(delayed)...), cmp.Or(err, err2)
 }

@@ -125,7 +125,7 @@ func (s Inbox[Tx]) ChangeHeld(
 func (s Inbox[Tx]) ReadStates(
 	ctx context.Context, tx Tx, p inboxstore.WaitingMessagesParams,
 ) (inboxstore.ReadHeldResult, error) {
-	rows, err := readAside(ctx, s.Store, s.queriesIn(tx),
+	rows, err := s.readAside(ctx, s.queriesIn(tx),
 		func(ctx context.Context, db *queries) ([]*outboxdb.ReadMessageStatesRow, error) {
 			return db.ReadMessageStates(ctx, toList(p.Numbers))
 		})
@@ -172,7 +172,7 @@ func (s Inbox[Tx]) MeasureHolds(
 func (s Inbox[Tx]) RetryWaitingMessages(
 	ctx context.Context, p inboxstore.WaitingMessagesParams,
 ) (inboxstore.WaitingMessagesResult, error) {
-	n, err := change(ctx, s.Store, (*queries).HurryHolds, toList(p.Numbers))
+	n, err := s.change(ctx, (*queries).HurryHolds, toList(p.Numbers))
 	return inboxstore.WaitingMessagesResult{Changed: int(n)}, s.failed("inbox: retry messages", err)
 }
 
@@ -180,6 +180,6 @@ func (s Inbox[Tx]) RetryWaitingMessages(
 func (s Inbox[Tx]) ParkWaitingMessages(
 	ctx context.Context, p inboxstore.WaitingMessagesParams,
 ) (inboxstore.WaitingMessagesResult, error) {
-	n, err := change(ctx, s.Store, (*queries).ParkHeldMessages, toList(p.Numbers))
+	n, err := s.change(ctx, (*queries).ParkHeldMessages, toList(p.Numbers))
 	return inboxstore.WaitingMessagesResult{Changed: int(n)}, s.failed("inbox: park messages", err)
 }

@@ -43,7 +43,7 @@ func (s Keys[Tx]) ClaimKey(ctx context.Context, p keystore.ClaimParams[Tx]) erro
 
 // SweepKeys implements idempotency.Store.
 func (s Keys[Tx]) SweepKeys(ctx context.Context, limit int) (int, error) {
-	n, err := change(ctx, s.Store, (*queries).SweepKeys, toInt(limit))
+	n, err := s.change(ctx, (*queries).SweepKeys, toInt(limit))
 	return int(n), s.failed("idempotency: sweep", err)
 }
 

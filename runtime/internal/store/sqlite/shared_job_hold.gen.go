@@ -14,7 +14,7 @@ func (q jobQueries) AddHold(ctx context.Context, h jobstore.Hold) error {
 	insert := func(db *queries, ctx context.Context, p outboxdb.InsertJobHoldParams) (any, error) {
 		return nil, db.InsertJobHold(ctx, p)
 	}
-	_, err := changeJobs(ctx, q, insert,
+	_, err := q.changeJobs(ctx, insert,
 		outboxdb.InsertJobHoldParams{Seq: h.Seq, Fence: h.Fence, Queue: h.Queue, Key: h.Key})
 	return q.s.failed("jobs: hold a key", err)
 }
@@ -23,7 +23,7 @@ func (q jobQueries) DeleteHold(ctx context.Context, job jobstore.Ref) error {
 	remove := func(db *queries, ctx context.Context, p outboxdb.DeleteJobHoldParams) (any, error) {
 		return nil, db.DeleteJobHold(ctx, p)
 	}
-	_, err := changeJobs(ctx, q, remove,
+	_, err := q.changeJobs(ctx, remove,
 		outboxdb.DeleteJobHoldParams{Seq: job.Seq, Fence: job.Fence})
 	return q.s.failed("jobs: release a key", err)
 }

@@ -39,7 +39,7 @@ func (s *Store) FindEvents(
 		MaxPayload: adapter.MaxPayload(p.Payloads, p.MaxPayload),
 	})
 	events := adapter.Map(rows, func(r *outboxdb.FindEventsRow) storage.EventStatus {
-		i := itemOf(s, &eventRow{
+		i := s.itemOf(&eventRow{
 			Shard: r.Shard, Seq: r.Seq, ID: r.ID, Type: r.Type, Version: r.Version,
 			Topic: r.Topic, Key: r.Key, Payload: r.Payload, ContentType: r.ContentType,
 			Headers: r.Headers, CausationID: r.CausationID, CreatedAt: r.CreatedAt,
@@ -94,7 +94,7 @@ func (s *Store) ReplayDeadLetters(
 	ctx context.Context, p storage.ReplayDeadLettersParams,
 ) (storage.ReplayDeadLettersResult, error) {
 	ids, seqs := adapter.Selection(p.IDs, p.At)
-	n, err := change(ctx, s, replayLetters,
+	n, err := s.change(ctx, replayLetters,
 		outboxdb.ReplayBlockingParams{Ids: toIDs(ids), Seqs: toList(seqs)})
 	s.doorbell.Ring()
 	return storage.ReplayDeadLettersResult{Replayed: n},
@@ -117,7 +117,7 @@ func (s *Store) DiscardDeadLetters(
 	ctx context.Context, p storage.DiscardDeadLettersParams,
 ) (storage.DiscardDeadLettersResult, error) {
 	ids, seqs := adapter.Selection(p.IDs, p.At)
-	n, err := change(ctx, s, discardLetters,
+	n, err := s.change(ctx, discardLetters,
 		outboxdb.DiscardBlockingParams{Ids: toIDs(ids), Seqs: toList(seqs)})
 	s.doorbell.Ring()
 	return storage.DiscardDeadLettersResult{Discarded: n},
@@ -139,7 +139,7 @@ func discardLetters(
 func (s *Store) EditDeadLetter(
 	ctx context.Context, p storage.EditDeadLetterParams,
 ) (storage.EditDeadLetterResult, error) {
-	n, err := change(ctx, s, editDead,
+	n, err := s.change(ctx, editDead,
 		outboxdb.EditDeadParams{ID: toTextID(p.At.Event), Seq: p.At.Seq, Payload: p.Payload})
 	return storage.EditDeadLetterResult{Edited: affected(n) > 0},
 		s.failed("outbox: edit a dead letter", err)
@@ -159,7 +159,7 @@ func (s *Store) RetryEvents(
 	ctx context.Context, p storage.RetryEventsParams,
 ) (storage.RetryEventsResult, error) {
 	ids, seqs := adapter.Selection(nil, p.At)
-	n, err := change(ctx, s, (*queries).HurryEvents,
+	n, err := s.change(ctx, (*queries).HurryEvents,
 		outboxdb.HurryEventsParams{Ids: toIDs(ids), Seqs: toList(seqs)})
 	s.doorbell.Ring()
 	return storage.RetryEventsResult{Retried: affected(n)}, s.failed("outbox: retry events", err)
@@ -172,7 +172,7 @@ func (s *Store) RepublishEvents(
 	if !s.sql.Has(storedb.Retention) {
 		return storage.RepublishEventsResult{}, storage.ErrUnsupported
 	}
-	n, err := change(ctx, s, s.republish, p)
+	n, err := s.change(ctx, s.republish, p)
 	s.doorbell.Ring()
 	return storage.RepublishEventsResult{Enqueued: n}, s.failed("outbox: republish events", err)
 }

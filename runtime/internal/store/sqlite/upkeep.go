@@ -15,6 +15,6 @@ func (s *Store) Listen(ctx context.Context, p storage.ListenParams) (storage.Lis
 }
 
 func (s *Store) purgeSent(ctx context.Context, p storage.PurgeParams) (int64, error) {
-	return change(ctx, s, (*queries).PurgeSentBefore,
+	return s.change(ctx, (*queries).PurgeSentBefore,
 		outboxdb.PurgeSentBeforeParams{Before: toTime(p.Before), Count: toInt(p.Limit)})
 }

@@ -215,7 +215,7 @@ func (s *search) take(rows ...*Entry) {
 
 // newest drops the oldest rows if there are too many, and notes the bound. With keepFirst, the
 // first row stays too, because in a list of unfinished work the others may be waiting for it.
-func newest[T any](s *search, all []T, rows string, keepFirst bool) []T {
+func (s *search) newest[T any](all []T, rows string, keepFirst bool) []T {
 	if len(all) <= maxEntries || s.All {
 		return all
 	}
@@ -281,7 +281,7 @@ func (s *search) followCauses(from int) {
 func (s *search) boundEffects(own int) {
 	effects := s.Entries[own:]
 	sortEntries(effects)
-	s.Entries = append(s.Entries[:own], newest(s, effects, "effects", false)...)
+	s.Entries = append(s.Entries[:own], s.newest(effects, "effects", false)...)
 }
 
 // readCauses sets the CauseType of some entries. It looks up the causes that have not been read.

@@ -88,8 +88,8 @@ func (s *search) scanJobs(
 	})
 
 	found := len(own) + len(named)
-	own = newest(s, own, rows, f.State.Unfinished())
-	named = newest(s, named, rows, f.State.Unfinished())
+	own = s.newest(own, rows, f.State.Unfinished())
+	named = s.newest(named, rows, f.State.Unfinished())
 	s.take(own...)
 	s.named = append(s.named, named...)
 	return isComplete && len(own)+len(named) == found

@@ -113,7 +113,7 @@ func (s *search) readEvents(ctx context.Context, f storage.Filter, since time.Ti
 				}
 			}
 			if selectsOwn(f) {
-				found = newest(s, found, rows, state != storage.StatePublished)
+				found = s.newest(found, rows, state != storage.StatePublished)
 			}
 			return true, nil
 		}
@@ -161,7 +161,7 @@ func (s *search) readMessages(ctx context.Context, f storage.Filter) {
 				found, p.After = append(found, d), d.Number
 			}
 			if selectsOwn(f) {
-				found = newest(s, found, rows, true)
+				found = s.newest(found, rows, true)
 			}
 			if err != nil || len(page.Messages) < p.Limit {
 				return err

@@ -121,7 +121,7 @@ func (r *Router) deliver(
 		return failed(err)
 	}
 	defer done()
-	progress := Cached(st, progressKey{r}, func() *storeProgress { return new(storeProgress) })
+	progress := st.Cached(progressKey{r}, func() *storeProgress { return new(storeProgress) })
 	inStore, leave := r.stalls.enter(inStore, progress)
 	if leave == nil {
 		st.stalled.mark()
