@@ -3,7 +3,6 @@ package outboxgin
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"net/http"
 
@@ -93,8 +92,7 @@ func (ch *chain) run(w http.ResponseWriter, r *http.Request) error {
 		if held.status < 400 {
 			held.status = http.StatusInternalServerError
 		}
-		last := c.Errors.Last() // older versions of gin.Error have no Unwrap method
-		ch.failure, ch.failureStatus = errors.Join(last, last.Err), held.status
+		ch.failure, ch.failureStatus = c.Errors.Last(), held.status
 	}
 	held.WriteHeaderNow()
 	return ch.failure
