@@ -17,11 +17,10 @@ import (
 	"time"
 )
 
-// The sqlc package, the tested version and the oldest supported version.
+// The sqlc package, and the tested version, which is also the oldest that is accepted.
 const (
 	pkg           = "github.com/sqlc-dev/sqlc/cmd/sqlc"
 	TestedVersion = "v1.31.1"
-	OldestVersion = "v1.29.0"
 )
 
 // Command describes how to run sqlc.

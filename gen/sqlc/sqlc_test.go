@@ -116,9 +116,9 @@ func TestOtherFailuresShowWhatWasSaid(t *testing.T) {
 			"exit status 3\nno such option"},
 		{"a silent failure", "v1.31.1", "exit 4", "exit status 4"},
 		{"no Go files", "v1.31.1", "true", "generated no Go files"},
-		{"too old", "v1.28.0", "true",
-			"older than v1.29.0: install v1.31.1 (go install github.com/sqlc-dev/sqlc"},
-		{"far too old", "1.9.0", "true", "older than v1.29.0"},
+		{"too old", "v1.31.0", "true",
+			"older than v1.31.1: run go install github.com/sqlc-dev/sqlc"},
+		{"far too old", "1.9.0", "true", "older than v1.31.1"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
@@ -132,7 +132,7 @@ func TestOtherFailuresShowWhatWasSaid(t *testing.T) {
 
 func TestAnUnknownVersionIsTakenAsItIs(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"v1.29.0", "v2.0.0", "(devel)", "abcdef0"} {
+	for _, version := range []string{"v1.31.1", "v2.0.0", "(devel)", "abcdef0"} {
 		if _, err := fake(t, version, `echo x > "$dir/db.go"`).Compile(t.Context(), "",
 			input()); err != nil {
 			t.Errorf("%s: %v", version, err)
@@ -149,8 +149,8 @@ func TestFindTakesPathAndThenLooksUpwards(t *testing.T) {
 		files  map[string]string
 		dir    string // relative to the root of the files, where the tool is found; "PATH"
 	}{
-		{"sqlc on PATH", "v1.30.0", above, "PATH"},
-		{"too old a sqlc on PATH", "v1.28.0", above, "repo"},
+		{"sqlc on PATH", "v1.31.1", above, "PATH"},
+		{"too old a sqlc on PATH", "v1.31.0", above, "repo"},
 		{"its own module", "", map[string]string{"repo/svc/go.mod": lists,
 			"repo/tools/go.mod": lists}, "repo/svc"},
 		{"tools beside it", "", map[string]string{"repo/svc/go.mod": not,
@@ -188,7 +188,7 @@ func TestFindTakesPathAndThenLooksUpwards(t *testing.T) {
 				t.Errorf("got %q in %q and error %v, want %q in %q", got.Args, got.Dir, err,
 					want.Args, want.Dir)
 			}
-			if passed := got.Instead != nil; passed != (test.onPath == "v1.28.0") {
+			if passed := got.Instead != nil; passed != (test.onPath == "v1.31.0") {
 				t.Errorf("got %v as the reason against PATH", got.Instead)
 			}
 		})

@@ -8,17 +8,17 @@ import (
 	"strconv"
 )
 
-// checkVersion refuses a sqlc that is too old for the SQL. It accepts a build without a version.
+// checkVersion refuses a sqlc older than TestedVersion. It accepts a build without a version.
 func (c Command) checkVersion(ctx context.Context) error {
 	out, err := c.run(ctx, "version")
 	if err != nil {
 		return err
 	}
 	version, ok := parseVersion(out)
-	oldest, _ := parseVersion(OldestVersion)
+	oldest, _ := parseVersion(TestedVersion)
 	if ok && slices.Compare(version, oldest) < 0 {
-		return fmt.Errorf("sqlc: %q is version %d.%d.%d, which is older than %s: install %s (%s)",
-			c, version[0], version[1], version[2], OldestVersion, TestedVersion, installCommand)
+		return fmt.Errorf("sqlc: %q is version %d.%d.%d, which is older than %s: run %s",
+			c, version[0], version[1], version[2], TestedVersion, installCommand)
 	}
 	return nil
 }
