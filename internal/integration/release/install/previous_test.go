@@ -6,8 +6,8 @@ import "testing"
 
 // The release that users upgrade from. Its commit must be in the clone's history.
 const (
-	previousVersion = "0.8"
-	previousCommit  = "d28e0faa"
+	previousVersion = "0.9"
+	previousCommit  = "ff92c5ed"
 )
 
 // previousBrokers are the values of that release's init --broker.

@@ -25,16 +25,19 @@ func TestServersUpgradeKeepsDocumentedProgramsWorking(t *testing.T) {
 	writeScaffolds(t, m, generator(t, checkout))
 
 	m.use(t, today)
-	if m.command(t, "go", "build", "./internal/events").Run() == nil {
-		t.Error("the code that the previous release generated still compiles")
-	}
+	previousGeneration := generationOf(t, m)
+	previousCodeCompiles := m.command(t, "go", "build", "./internal/events").Run() == nil
 
-	// If the changelog asks these programs for further steps, take them here. A test of the shop
-	// expects a failed message to let its key continue.
-	m.write(t, "outbox.yaml", strings.Replace(m.read(t, "outbox.yaml"),
-		"  inventory:\n", "  inventory:\n    on_failure: park\n", 1))
-	m.write(t, "outbox.yaml", m.read(t, "outbox.yaml")+"scope: none\n")
+	// If the changelog asks these programs for further steps, take them here.
 	m.run(t, "go", "generate", "./...")
+
+	// The runtime accepts the code of its own generation only. The generation stays that of the
+	// previous release until a template changes.
+	generation := generationOf(t, m)
+	if want := generation == previousGeneration; previousCodeCompiles != want {
+		t.Errorf("code of generation %s compiles with a runtime of generation %s: got %t, want %t",
+			previousGeneration, generation, previousCodeCompiles, want)
+	}
 
 	m.checkCompiles(t, "./...")
 	out := m.run(t, "go", "test", "-count=1", "-vet=off", ".", "./example-sqlite")
@@ -44,11 +47,12 @@ func TestServersUpgradeKeepsDocumentedProgramsWorking(t *testing.T) {
 	checkCompilerSaysToRegenerate(t, m)
 }
 
-// The previous release's code imports packages that are gone, so vendoring must first ignore them.
+// A project that vendors runs the generator from its vendor directory, so it must vendor today's
+// modules while it still has the code that the previous release generated.
 func TestServersUpgradeOfAProjectThatVendors(t *testing.T) {
 	t.Parallel()
 	m := shell{builddir.New(t), []string{"GOWORK=off"}}
-	m.write(t, "go.mod", "module shop.example/shop\n\ngo 1.26\n")
+	m.write(t, "go.mod", "module shop.example/shop\n\ngo 1.27.0\n")
 	m.write(t, "outbox.yaml", `outboxgen: 1
 service: shop
 go: {package: events, dir: events}
@@ -57,7 +61,7 @@ migrations: {dir: migrations, format: goose}
 events:
   order.placed@1: {topic: orders, key: id, payload: {id: uuid}}
 consumers:
-  inventory: {handles: [order.placed@1], on_failure: park}
+  inventory: {handles: [order.placed@1]}
 `)
 	get := func(checkout string) {
 		dir, err := filepath.Abs(checkout)
@@ -74,17 +78,31 @@ consumers:
 	m.run(t, "go", "mod", "vendor")
 
 	get(today)
-	m.run(t, "go", "mod", "vendor", "-e")
+	m.run(t, "go", "mod", "vendor")
 	m.run(t, "go", "tool", "outboxgen", "generate", "./...")
 	m.run(t, "go", "mod", "tidy")
 	m.run(t, "go", "mod", "vendor")
 	m.run(t, "go", "build", "-mod=vendor", "./...")
 }
 
+// handshake is the shop's generated file that names the generation of its templates.
+const handshake = "internal/events/internal/outboxstore/handshake/handshake.gen.go"
+
+var generationConstant = regexp.MustCompile(`outbox\.SupportsGenerated(\d+)`)
+
+// generationOf returns the generation of the templates from which the shop's code was generated.
+func generationOf(t *testing.T, m shell) string {
+	t.Helper()
+	match := generationConstant.FindStringSubmatch(m.read(t, handshake))
+	if match == nil {
+		t.Fatalf("%s names no generation", handshake)
+	}
+	return match[1]
+}
+
 // checkCompilerSaysToRegenerate makes the shop's generated code look like another release's. The
 // compiler must then report only the line whose comment gives the fix.
 func checkCompilerSaysToRegenerate(t *testing.T, m shell) {
-	const handshake = "internal/events/internal/outboxstore/handshake/handshake.gen.go"
 	text := m.read(t, handshake)
 	m.write(t, handshake, strings.Replace(text, "SupportsGenerated", "SupportsGenerated0", 1))
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
+	"github.com/outboxgen/outboxgen/internal/storedb"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 )
 
@@ -114,16 +115,41 @@ func buildBothReleases(t *testing.T, project string) bothReleases {
 
 	b := bothReleases{project: project, previousMigrations: m.migrations(project)}
 	b.programs = map[string]string{previous: m.link(t, project)}
-	code := m.read(t, project+"/events/outboxdb/queries.sql.go")
-	for _, match := range generatedQuery.FindAllStringSubmatch(code, -1) {
-		query := strings.ReplaceAll(match[1], quotedBacktick, "`")
-		b.previousQueries = append(b.previousQueries, query)
-	}
+	b.previousQueries = slices.Concat(
+		queriesIn(m.read(t, project+"/events/outboxdb/queries.sql.go")),
+		runtimeQueries(t, checkout, project))
 
 	m.use(t, today)
 	b.addedMigrations = m.regenerate(t, generator(t, today), project)
 	b.programs[current] = m.link(t, project)
 	return b
+}
+
+// queriesIn returns the queries in a Go file that sqlc generated.
+func queriesIn(code string) (queries []string) {
+	for _, match := range generatedQuery.FindAllStringSubmatch(code, -1) {
+		queries = append(queries, strings.ReplaceAll(match[1], quotedBacktick, "`"))
+	}
+	return queries
+}
+
+// runtimeQueries returns the queries in a checkout's runtime, for tables with the default names. It
+// leaves out the queries for Debezium, because the replica's tables lack that feature's columns.
+func runtimeQueries(t *testing.T, checkout, project string) (queries []string) {
+	rename, err := storedb.Names{}.Renamer()
+	check(t, err)
+
+	files := shell{dir: checkout}
+	engine := strings.Replace(project, "postgresql", "postgres", 1)
+	code := files.read(t, "internal/storedb/"+engine+"/outboxdb/queries.sql.go")
+	debezium := files.read(t, "templates/postgresql/queries/debezium.sql.tmpl")
+
+	for _, query := range queriesIn(code) {
+		if header, _, _ := strings.Cut(query, "\n"); !strings.Contains(debezium, header) {
+			queries = append(queries, rename(query))
+		}
+	}
+	return queries
 }
 
 // checkPreviousQueries prepares each query of the previous release on today's tables, because the

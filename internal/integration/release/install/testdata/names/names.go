@@ -1,4 +1,4 @@
-// Package names uses each Go name that the manual, the scaffolds and the examples of release 0.8
+// Package names uses each Go name that the manual, the scaffolds and the examples of release 0.9
 // show, on a line of its own. Do not edit it to remove a name, but list that name in removed.txt.
 package names
 
@@ -77,6 +77,7 @@ func _(v binding.Set)       { _ = v.Service }
 func _(v binding.Set)       { _ = v.Types }
 
 func _(cloudevents.Binding) {}
+func _()                    { _ = cloudevents.Data }
 func _()                    { _ = cloudevents.MessageID }
 
 func _(console.Access)    {}
@@ -96,29 +97,34 @@ func _(erase.Options)   {}
 func _(v erase.Options) { _ = v.Discard }
 func _(v erase.Options) { _ = v.Service }
 func _(v erase.Options) { _ = v.Subject }
+func _(erase.Report)    {}
 func _(v erase.Report)  { _ = v.Complete }
+func _(v erase.Report)  { _ = v.Final }
 func _()                { _ = erase.Run }
 
 func _(v health.Monitor) { _ = v.Grace }
 
-func _(idempotency.Content)   {}
-func _()                      { _ = idempotency.ErrTxEnded }
-func _()                      { _ = idempotency.JSON }
-func _()                      { _ = idempotency.KeyHeader }
-func _()                      { _ = idempotency.PassFailures }
-func _()                      { _ = idempotency.RefuseNilKey }
-func _(idempotency.Request)   {}
-func _(v idempotency.Request) { _ = v.Content }
-func _(v idempotency.Request) { _ = v.Key }
-func _(v idempotency.Request) { _ = v.Scope }
-func _()                      { _ = idempotency.ResponseHeader }
-func _(v idempotency.Result)  { _ = v.Body }
-func _(v idempotency.Result)  { _ = v.Replayed }
-func _()                      { _ = idempotency.RetryInTrailers }
-func _()                      { _ = idempotency.ScopeFrom }
-func _()                      { _ = idempotency.WithKey }
-func _()                      { _ = idempotency.WithLogger }
-func _()                      { _ = idempotency.WithObserver }
+func _(idempotency.CallOption)          {}
+func _(v idempotency.Client)            { _ = v.HTTP }
+func _(v idempotency.Client)            { _ = v.Header }
+func _(idempotency.Content)             {}
+func _()                                { _ = idempotency.ErrTxEnded }
+func _(v idempotency.InterceptorConfig) { _ = v.Methods }
+func _()                                { _ = idempotency.JSON }
+func _()                                { _ = idempotency.KeyHeader }
+func _()                                { _ = idempotency.PassFailures }
+func _(idempotency.Request)             {}
+func _(v idempotency.Request)           { _ = v.Content }
+func _(v idempotency.Request)           { _ = v.Key }
+func _(v idempotency.Request)           { _ = v.Scope }
+func _()                                { _ = idempotency.ResponseHeader }
+func _(v idempotency.Result)            { _ = v.Body }
+func _(v idempotency.Result)            { _ = v.Replayed }
+func _()                                { _ = idempotency.RetryInTrailers }
+func _()                                { _ = idempotency.ScopeFrom }
+func _()                                { _ = idempotency.WithKey }
+func _()                                { _ = idempotency.WithLogger }
+func _()                                { _ = idempotency.WithObserver }
 
 func _(v connect.ClientConfig) { _ = v.Methods }
 func _()                       { _ = connect.ClientInterceptor }
@@ -148,7 +154,9 @@ func _[E any](inbox.Delivered[E])   {}
 func _[E any](v inbox.Delivered[E]) { _ = v.Context }
 func _[E any](v inbox.Delivered[E]) { _ = v.Event }
 func _[E any](v inbox.Delivered[E]) { _ = v.Message }
+func _()                            { _ = inbox.ErrBlocked }
 func _()                            { _ = inbox.ErrTxEnded }
+func _(inbox.Format)                {}
 func _[Tx any](inbox.Inbox[Tx])     {}
 func _[Tx any](v inbox.Inbox[Tx])   { _ = v.Config }
 func _[Tx any](v inbox.Inbox[Tx])   { _ = v.Consumer }
@@ -160,6 +168,8 @@ func _[Tx any](v inbox.Inbox[Tx])   { _ = v.Use }
 func _()                            { _ = inbox.Maintain }
 func _()                            { _ = inbox.OutcomeDuplicate }
 func _()                            { _ = inbox.OutcomeParked }
+func _(inbox.Policy)                {}
+func _()                            { _ = inbox.Snooze }
 func _()                            { _ = inbox.Timeout }
 
 func _(v inboxstore.Config)  { _ = v.ExtraTopics }
@@ -171,6 +181,7 @@ func _()               { _ = jobs.At }
 func _()               { _ = jobs.ByID }
 func _()               { _ = jobs.ByUnique }
 func _(jobs.Call)      {}
+func _(v jobs.Call)    { _ = v.Dead }
 func _(v jobs.Call)    { _ = v.Tx }
 func _()               { _ = jobs.CancelTx }
 func _(jobs.Config)    {}
@@ -182,9 +193,12 @@ func _(v jobs.Config)  { _ = v.MinRetryDelay }
 func _(v jobs.Config)  { _ = v.PollInterval }
 func _(v jobs.Config)  { _ = v.Timeout }
 func _(jobs.Death)     {}
+func _(v jobs.Death)   { _ = v.Cause }
 func _(v jobs.Death)   { _ = v.Outcome }
+func _()               { _ = jobs.Enqueue }
 func _[A jobs.Args]()  { _ = jobs.EnqueueMany[A] }
 func _(jobs.Failure)   {}
+func _()               { _ = jobs.Find }
 func _()               { _ = jobs.ForRequest }
 func _(v jobs.Info)    { _ = v.Cursor }
 func _(v jobs.Info)    { _ = v.Header }
@@ -194,6 +208,8 @@ func _()               { _ = jobs.KeepTwinTime }
 func _(v jobs.Matched) { _ = v.Waiting }
 func _()               { _ = jobs.NewRunner }
 func _()               { _ = jobs.NotStarted }
+func _()               { _ = jobs.OperatorOf }
+func _(jobs.Option)    {}
 func _(jobs.Queue)     {}
 func _(v jobs.Queue)   { _ = v.Use }
 func _(jobs.Ref)       {}
@@ -202,14 +218,21 @@ func _(v jobs.Ref)     { _ = v.ID }
 func _()               { _ = jobs.Refused }
 func _()               { _ = jobs.ReplaceTx }
 func _()               { _ = jobs.RescheduleTx }
+func _()               { _ = jobs.RunSchedule }
 func _(v jobs.Runner)  { _ = v.Run }
 func _(v jobs.Runner)  { _ = v.RunOnce }
 func _()               { _ = jobs.Snooze }
 func _(v jobs.Spec)    { _ = v.Key }
+func _(v jobs.Stats)   { _ = v.Cancelled }
+func _(v jobs.Stats)   { _ = v.Dead }
+func _(jobs.Status)    {}
 func _(v jobs.Status)  { _ = v.At }
+func _(v jobs.Status)  { _ = v.Cancelled }
+func _(v jobs.Status)  { _ = v.Cause }
 func _(v jobs.Status)  { _ = v.Cursor }
 func _(v jobs.Status)  { _ = v.Error }
 func _(v jobs.Status)  { _ = v.Failure }
+func _(v jobs.Status)  { _ = v.Headers }
 func _(v jobs.Status)  { _ = v.ID }
 func _(v jobs.Status)  { _ = v.Key }
 func _(v jobs.Status)  { _ = v.Queue }
@@ -220,10 +243,13 @@ func _()               { _ = jobs.Wait }
 func _()               { _ = jobs.WithHeader }
 func _()               { _ = jobs.WithID }
 
-func _()              { _ = jobstest.Drain }
-func _[A jobs.Args]() { _ = jobstest.Dying[A] }
-func _()              { _ = jobstest.MakeDue }
-func _()              { _ = jobstest.RequireEnqueued }
+func _()               { _ = jobstest.Drain }
+func _[A jobs.Args]()  { _ = jobstest.Dying[A] }
+func _(v jobstest.Job) { _ = v.Due }
+func _(v jobstest.Job) { _ = v.Headers }
+func _(v jobstest.Job) { _ = v.ID }
+func _()               { _ = jobstest.MakeDue }
+func _()               { _ = jobstest.RequireEnqueued }
 
 func _(mysqllogin.Config)   {}
 func _(v mysqllogin.Config) { _ = v.Check }
@@ -273,72 +299,79 @@ func _(v prometheus.Observer) { _ = v.Observe }
 
 func _(operate.Config)   {}
 func _(v operate.Config) { _ = v.Console }
-func _(v operate.Config) { _ = v.Consumers }
 func _(v operate.Config) { _ = v.Migrate }
-func _(v operate.Config) { _ = v.Publisher }
-func _(v operate.Config) { _ = v.Queues }
 func _(v operate.Config) { _ = v.Repairs }
 func _(v operate.Config) { _ = v.Service }
-func _(v operate.Config) { _ = v.Setup }
 func _()                 { _ = operate.ExitFailed }
 func _()                 { _ = operate.Main }
 
-func _()                      { _ = outbox.After }
-func _()                      { _ = outbox.At }
-func _(outbox.BatchPublisher) {}
-func _(outbox.Config)         {}
-func _(v outbox.Config)       { _ = v.Concurrency }
-func _(v outbox.Config)       { _ = v.DirectConnection }
-func _(v outbox.Config)       { _ = v.DrainTimeout }
-func _(v outbox.Config)       { _ = v.Lease }
-func _(v outbox.Config)       { _ = v.Logger }
-func _(v outbox.Config)       { _ = v.MaxAttempts }
-func _(v outbox.Config)       { _ = v.MaxInFlight }
-func _(v outbox.Config)       { _ = v.MaxRetryDelay }
-func _(v outbox.Config)       { _ = v.MinReadInterval }
-func _(v outbox.Config)       { _ = v.MinRetryDelay }
-func _(v outbox.Config)       { _ = v.Observer }
-func _(v outbox.Config)       { _ = v.PauseMaintenance }
-func _(v outbox.Config)       { _ = v.PollInterval }
-func _(v outbox.Config)       { _ = v.PublishTimeout }
-func _(v outbox.Config)       { _ = v.WaitForSchema }
-func _()                      { _ = outbox.ContextWithHeader }
-func _()                      { _ = outbox.ContextWithTraceparent }
-func _()                      { _ = outbox.Doubtful }
-func _(outbox.Event)          {}
-func _(v outbox.Event)        { _ = v.EventKey }
-func _(v outbox.Event)        { _ = v.EventType }
-func _(outbox.EventError)     {}
-func _(v outbox.EventError)   { _ = v.Error }
-func _(v outbox.EventError)   { _ = v.Type }
-func _(v outbox.EventType)    { _ = v.MaxBytes }
-func _(v outbox.EventType)    { _ = v.Name }
-func _(v outbox.EventType)    { _ = v.Retry }
-func _(v outbox.EventType)    { _ = v.String }
-func _(v outbox.EventType)    { _ = v.Topic }
-func _()                      { _ = outbox.ForwardWakeups }
-func _()                      { _ = outbox.HeaderFromContext }
-func _()                      { _ = outbox.HoldingKey }
-func _(outbox.ID)             {}
-func _(outbox.Message)        {}
-func _()                      { _ = outbox.NewRelay }
-func _()                      { _ = outbox.NewRouter }
-func _(v outbox.PayloadType)  { _ = v.Check }
-func _()                      { _ = outbox.Permanent }
-func _(outbox.Publisher)      {}
-func _(v outbox.Relay)        { _ = v.Run }
-func _(v outbox.Relay)        { _ = v.RunOnce }
-func _(v outbox.Retry)        { _ = v.MaxAttempts }
-func _(outbox.SizeLimiter)    {}
-func _(outbox.Stats)          {}
-func _(v outbox.Stats)        { _ = v.Dead }
-func _(v outbox.Stats)        { _ = v.Open }
-func _(v outbox.Stats)        { _ = v.Published }
-func _(v outbox.Stats)        { _ = v.Topics }
-func _(v outbox.TopicStats)   { _ = v.Open }
-func _()                      { _ = outbox.Traceparent }
-func _()                      { _ = outbox.WithHeader }
-func _()                      { _ = outbox.WithID }
+func _()                           { _ = outbox.After }
+func _()                           { _ = outbox.At }
+func _(outbox.BatchPublisher)      {}
+func _(outbox.Config)              {}
+func _(v outbox.Config)            { _ = v.Concurrency }
+func _(v outbox.Config)            { _ = v.DirectConnection }
+func _(v outbox.Config)            { _ = v.DrainTimeout }
+func _(v outbox.Config)            { _ = v.Lease }
+func _(v outbox.Config)            { _ = v.Logger }
+func _(v outbox.Config)            { _ = v.MaxAttempts }
+func _(v outbox.Config)            { _ = v.MaxInFlight }
+func _(v outbox.Config)            { _ = v.MaxInFlightBytes }
+func _(v outbox.Config)            { _ = v.MaxRetryDelay }
+func _(v outbox.Config)            { _ = v.MinReadInterval }
+func _(v outbox.Config)            { _ = v.MinRetryDelay }
+func _(v outbox.Config)            { _ = v.Observer }
+func _(v outbox.Config)            { _ = v.PauseMaintenance }
+func _(v outbox.Config)            { _ = v.PollInterval }
+func _(v outbox.Config)            { _ = v.PublishTimeout }
+func _(v outbox.Config)            { _ = v.Types }
+func _(v outbox.Config)            { _ = v.WaitForSchema }
+func _()                           { _ = outbox.ContextWithHeader }
+func _()                           { _ = outbox.ContextWithObserver }
+func _()                           { _ = outbox.ContextWithTraceparent }
+func _()                           { _ = outbox.Doubtful }
+func _(outbox.DurabilityChecker)   {}
+func _(v outbox.DurabilityChecker) { _ = v.CheckDurability }
+func _(outbox.EnqueueOption)       {}
+func _()                           { _ = outbox.ErrPermanent }
+func _(outbox.Event)               {}
+func _(v outbox.Event)             { _ = v.EventKey }
+func _(v outbox.Event)             { _ = v.EventType }
+func _(outbox.EventError)          {}
+func _(v outbox.EventError)        { _ = v.Error }
+func _(v outbox.EventError)        { _ = v.Type }
+func _(v outbox.EventType)         { _ = v.MaxBytes }
+func _(v outbox.EventType)         { _ = v.Name }
+func _(v outbox.EventType)         { _ = v.Retry }
+func _(v outbox.EventType)         { _ = v.Scope }
+func _(v outbox.EventType)         { _ = v.String }
+func _(v outbox.EventType)         { _ = v.Topic }
+func _(v outbox.EventType)         { _ = v.Version }
+func _()                           { _ = outbox.ForwardWakeups }
+func _()                           { _ = outbox.HeaderFromContext }
+func _()                           { _ = outbox.HoldingKey }
+func _(outbox.ID)                  {}
+func _(outbox.Message)             {}
+func _()                           { _ = outbox.NewRelay }
+func _()                           { _ = outbox.NewRouter }
+func _(v outbox.PayloadType)       { _ = v.Check }
+func _()                           { _ = outbox.Permanent }
+func _(outbox.Publisher)           {}
+func _(outbox.Relay)               {}
+func _(v outbox.Relay)             { _ = v.Run }
+func _(v outbox.Relay)             { _ = v.RunOnce }
+func _(outbox.Retry)               {}
+func _(v outbox.Retry)             { _ = v.MaxAttempts }
+func _(outbox.SizeLimiter)         {}
+func _(outbox.Stats)               {}
+func _(v outbox.Stats)             { _ = v.Dead }
+func _(v outbox.Stats)             { _ = v.Open }
+func _(v outbox.Stats)             { _ = v.Published }
+func _(v outbox.Stats)             { _ = v.Topics }
+func _(v outbox.TopicStats)        { _ = v.Open }
+func _()                           { _ = outbox.Traceparent }
+func _()                           { _ = outbox.WithHeader }
+func _()                           { _ = outbox.WithID }
 
 func _(v storage.DeadLetter)              { _ = v.Attempts }
 func _(v storage.DeadLetter)              { _ = v.Error }
@@ -362,6 +395,7 @@ func _[Tx any](v outboxtest.Consumer[Tx]) { _ = v.Inbox }
 func _[Tx any](v outboxtest.Consumer[Tx]) { _ = v.Message }
 func _[Tx any](v outboxtest.Consumer[Tx]) { _ = v.Set }
 func _[Tx any](v outboxtest.Consumer[Tx]) { _ = v.Store }
+func _()                                  { _ = outboxtest.ContextOf }
 func _()                                  { _ = outboxtest.Deliver }
 func _[E outbox.Event, Tx any]()          { _ = outboxtest.Enqueued[E, Tx] }
 func _(outboxtest.Event)                  {}
@@ -422,6 +456,7 @@ func _()                             { _ = payload.Unmarshal }
 
 func _()                        { _ = kafka.NewSweeper }
 func _()                        { _ = kafka.NewTransport }
+func _(v kafka.PublisherConfig) { _ = v.AcceptLoss }
 func _(v kafka.PublisherConfig) { _ = v.Codec }
 func _(v kafka.PublisherConfig) { _ = v.Compression }
 func _(v kafka.PublisherConfig) { _ = v.MaxRequestBytes }
@@ -429,6 +464,7 @@ func _(kafka.Transport)         {}
 func _(v kafka.Transport)       { _ = v.Check }
 func _(v kafka.Transport)       { _ = v.Publisher }
 func _(kafka.TransportConfig)   {}
+func _(v kafka.TransportConfig) { _ = v.AcceptLoss }
 func _(v kafka.TransportConfig) { _ = v.AllowSmallTopics }
 func _(v kafka.TransportConfig) { _ = v.Partitions }
 func _(v kafka.TransportConfig) { _ = v.Poll }
@@ -448,7 +484,6 @@ func _(local.TransportConfig)   {}
 func _(v local.TransportConfig) { _ = v.Publisher }
 
 func _()                         { _ = nats.NewOrderedSubscriber }
-func _()                         { _ = nats.NewSubscriber }
 func _()                         { _ = nats.NewTransport }
 func _(v nats.OrderedSubscriber) { _ = v.Run }
 func _(v nats.PublisherConfig)   { _ = v.Codec }
@@ -456,6 +491,7 @@ func _(nats.Transport)           {}
 func _(v nats.Transport)         { _ = v.Check }
 func _(v nats.Transport)         { _ = v.Publisher }
 func _(nats.TransportConfig)     {}
+func _(v nats.TransportConfig)   { _ = v.AcceptLoss }
 func _(v nats.TransportConfig)   { _ = v.MaxAge }
 func _(v nats.TransportConfig)   { _ = v.MaxStreamBytes }
 func _(v nats.TransportConfig)   { _ = v.Partitions }
@@ -467,6 +503,7 @@ func _()                         { _ = pubsub.NewTransport }
 func _(pubsub.Transport)         {}
 func _(v pubsub.Transport)       { _ = v.Check }
 func _(pubsub.TransportConfig)   {}
+func _(v pubsub.TransportConfig) { _ = v.AcceptLoss }
 func _(v pubsub.TransportConfig) { _ = v.Subscriptions }
 func _(v pubsub.TransportConfig) { _ = v.Topics }
 func _()                         { _ = pubsub.TransportFromEnv }
@@ -478,6 +515,7 @@ func _(v rabbitmq.PublisherConfig) { _ = v.MaxMessageBytes }
 func _(rabbitmq.Transport)         {}
 func _(v rabbitmq.Transport)       { _ = v.Check }
 func _(rabbitmq.TransportConfig)   {}
+func _(v rabbitmq.TransportConfig) { _ = v.AcceptLoss }
 func _()                           { _ = rabbitmq.TransportFromEnv }
 
 func _()                        { _ = redis.NewTransport }
@@ -488,15 +526,16 @@ func _(v redis.TransportConfig) { _ = v.AcceptLoss }
 func _(v redis.TransportConfig) { _ = v.Replicas }
 func _()                        { _ = redis.TransportFromEnv }
 
-func _(sqs.Account)         {}
-func _(v sqs.Account)       { _ = v.Destination }
-func _(v sqs.Account)       { _ = v.SNS }
-func _()                    { _ = sqs.Name }
-func _()                    { _ = sqs.NewTransport }
-func _(sqs.Transport)       {}
-func _(v sqs.Transport)     { _ = v.Check }
-func _(sqs.TransportConfig) {}
-func _()                    { _ = sqs.TransportFromEnv }
+func _(sqs.Account)           {}
+func _(v sqs.Account)         { _ = v.Destination }
+func _(v sqs.Account)         { _ = v.SNS }
+func _()                      { _ = sqs.Name }
+func _()                      { _ = sqs.NewTransport }
+func _(sqs.Transport)         {}
+func _(v sqs.Transport)       { _ = v.Check }
+func _(sqs.TransportConfig)   {}
+func _(v sqs.TransportConfig) { _ = v.AcceptLoss }
+func _()                      { _ = sqs.TransportFromEnv }
 
 func _(webhook.Endpoint)          {}
 func _(v webhook.Endpoint)        { _ = v.Secrets }
@@ -506,7 +545,6 @@ func _()                          { _ = webhook.NewPublisher }
 func _()                          { _ = webhook.NewReceiver }
 func _()                          { _ = webhook.NewTransport }
 func _(webhook.PublisherConfig)   {}
-func _(v webhook.PublisherConfig) { _ = v.CompareStatuses }
 func _(v webhook.PublisherConfig) { _ = v.Endpoints }
 func _(v webhook.PublisherConfig) { _ = v.Transport }
 func _(v webhook.PublisherConfig) { _ = v.TrustStatuses }
@@ -532,6 +570,7 @@ func _(v reconcile.Config) { _ = v.Observer }
 func _()                   { _ = reconcile.Monitor }
 func _(reconcile.Repair)   {}
 func _(v reconcile.Repair) { _ = v.Run }
+func _()                   { _ = reconcile.SetHeader }
 
 func _(registry.Codec)   {}
 func _(v registry.Codec) { _ = v.Check }
@@ -561,6 +600,7 @@ func _(v service.Config)    { _ = v.Store }
 func _(v service.Config)    { _ = v.Stores }
 func _(v service.Config)    { _ = v.Subscriber }
 func _(v service.Config)    { _ = v.Telemetry }
+func _(v service.Config)    { _ = v.Topology }
 func _(v service.Config)    { _ = v.Transport }
 func _(v service.Config)    { _ = v.Workers }
 func _()                    { _ = service.GooseCheck }
@@ -573,11 +613,13 @@ func _(v service.Service)   { _ = v.Endpoints }
 func _(v service.Service)   { _ = v.Probes }
 func _(v service.Service)   { _ = v.Run }
 func _(v service.Service)   { _ = v.UseStore }
+func _(service.Store)       {}
 
 func _(servicetest.Options)               {}
 func _(v servicetest.Options)             { _ = v.Deliver }
 func _(v servicetest.Options)             { _ = v.Seed }
 func _(v servicetest.Options)             { _ = v.Skip }
+func _(v servicetest.Options)             { _ = v.WithoutSchedules }
 func _(v servicetest.Result)              { _ = v.Dead }
 func _[S servicetest.Store[Tx], Tx any]() { _ = servicetest.Run[S, Tx] }
 
@@ -633,15 +675,23 @@ func _(v tracing.Tracer)  { _ = v.Start }
 
 func _(transport.Base)         {}
 func _(v transport.Base)       { _ = v.Close }
+func _(v transport.Base)       { _ = v.Ensure }
 func _(v transport.Base)       { _ = v.Publisher }
+func _(v transport.Base)       { _ = v.Subscriber }
+func _(v transport.Consumer)   { _ = v.FormerTopics }
+func _(v transport.Consumer)   { _ = v.Handler }
 func _(v transport.Consumer)   { _ = v.Name }
 func _(transport.Env)          {}
 func _(v transport.Env)        { _ = v.Errorf }
 func _(v transport.Env)        { _ = v.String }
+func _(v transport.Finding)    { _ = v.Message }
 func _(v transport.Finding)    { _ = v.String }
+func _()                       { _ = transport.NewRouter }
 func _[T any]()                { _ = transport.Reloading[T] }
 func _(v transport.Subscriber) { _ = v.Run }
 func _(transport.Topology)     {}
 func _(transport.Transport)    {}
 func _(v transport.Transport)  { _ = v.Close }
+func _(v transport.Transport)  { _ = v.Ensure }
 func _(v transport.Transport)  { _ = v.Publisher }
+func _(v transport.Transport)  { _ = v.Subscriber }
