@@ -112,7 +112,7 @@ func drainBacklog(ctx context.Context, db *lab.Database) error {
 		return err
 	}
 
-	// The relay runs as in a service, because RunOnce of release 0.7 can return too early.
+	// The relay runs as in a service, until the publisher has counted every event.
 	ctx, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()
 	publisher := &countdown{done: stop}

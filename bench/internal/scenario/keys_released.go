@@ -23,7 +23,7 @@ var keyLoads = []struct {
 }
 
 // keysAgainstRelease compares the rate of eight producers with the last release's, on each server.
-// It shows the cost of ordering a key by its commits, undiluted by a relay or a consumer.
+// It shows a change in the cost of an enqueue, undiluted by a relay or a consumer.
 func keysAgainstRelease(ctx context.Context, l *lab.Lab) (r report.Result, err error) {
 	server, err := lab.StartMySQL(ctx)
 	if err != nil {

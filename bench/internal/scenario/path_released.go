@@ -11,7 +11,7 @@ import (
 
 // pathAgainstRelease compares the whole path and the drain on PostgreSQL with the last release's.
 func pathAgainstRelease(ctx context.Context, l *lab.Lab) (report.Result, error) {
-	return compareWithRelease(ctx, l, lastRelease, 0.95)
+	return compareWithRelease(ctx, l, lastRelease)
 }
 
 // pathWithStandby is pathAgainstRelease on a server whose commits wait for a standby on loopback.
@@ -28,11 +28,11 @@ func pathWithStandby(ctx context.Context, l *lab.Lab) (r report.Result, err erro
 	}
 	defer func() { err = errors.Join(err, standby.Stop()) }()
 
-	return compareWithRelease(ctx, primary, lastRelease+" with a synchronous standby", 0.85)
+	return compareWithRelease(ctx, primary, lastRelease+" with a synchronous standby")
 }
 
 func compareWithRelease(
-	ctx context.Context, l *lab.Lab, baseline string, goal float64,
+	ctx context.Context, l *lab.Lab, baseline string,
 ) (r report.Result, err error) {
 	f := newFlow(l, 1)
 	path := func(option string) []string {
@@ -48,15 +48,14 @@ func compareWithRelease(
 		for _, c := range []struct {
 			what  string
 			flags []string
-			goal  float64
 		}{
-			{"whole path against %s: batch of 1", path("-batch=1"), goal},
-			{"whole path against %s: batch of 100", path("-batch=100"), goal},
-			{"whole path against %s: the program's transaction", path("-own-tx"), min(goal, 0.9)},
-			{"drain against %s", drain, goal},
+			{"whole path against %s: batch of 1", path("-batch=1")},
+			{"whole path against %s: batch of 100", path("-batch=100")},
+			{"whole path against %s: the program's transaction", path("-own-tx")},
+			{"drain against %s", drain},
 			// The trigger that orders a key leaves a dead row for each of these events.
 			{"drain against %s: filled by the program's transactions",
-				append(drain, "-own-tx"), min(goal, 0.75)},
+				append(drain, "-own-tx")},
 		} {
 			round := func(program string) func() (float64, error) {
 				return d.round(ctx, append([]string{program}, c.flags...)...)
@@ -67,7 +66,7 @@ func compareWithRelease(
 			}
 			r.Claims = append(r.Claims, report.Claim{
 				What:   fmt.Sprintf(c.what, baseline),
-				Values: rates[1].Over(rates[0]), Unit: "×", Bound: report.AtLeast(c.goal),
+				Values: rates[1].Over(rates[0]), Unit: "×", Bound: report.AtLeast(0.95),
 				Detail: perSecond(rates[1]) + " against " + perSecond(rates[0]),
 			})
 		}

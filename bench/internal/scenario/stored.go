@@ -16,7 +16,7 @@ import (
 )
 
 // The release against which scenarios are measured.
-const lastRelease, lastReleaseCommit = "release 0.8", "d28e0faa"
+const lastRelease, lastReleaseCommit = "release 0.9", "ff92c5ed"
 
 // backlogShape is a kind of consumer, and the backlog that it drains.
 type backlogShape struct {
