@@ -300,22 +300,6 @@ func TestATopicThatIsCreatedAgainIsRead(t *testing.T) {
 	}
 }
 
-// TestAnOutageIsReported by the end of the member's session.
-func TestAnOutageIsReported(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	r := w.start(t, outboxkafka.SubscriberConfig{}, handlerFunc(
-		func(context.Context, *outbox.Message) error { return nil }),
-		kgo.SessionTimeout(time.Second))
-	w.publish(t, event("k", "{}"))
-	w.untilSettled(t, 0)
-	w.Stop()
-	r.logs(t, "connection refused")
-	w.restart(t)
-	w.publish(t, event("k", "{}"))
-	w.untilSettled(t, 0)
-}
-
 // TestBrokersThatNeverAnsweredAreReported, since their address is wrong or SASL is missing.
 func TestBrokersThatNeverAnsweredAreReported(t *testing.T) {
 	t.Parallel()

@@ -6,6 +6,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -22,10 +23,15 @@ type venue struct {
 }
 
 func onKfake(t *testing.T) venue {
-	w := newWorld(t)
+	dataDir := t.TempDir()
+	w := newWorld(t, kfake.DataDir(dataDir))
 	return venue{
 		w: w, topic: conformance.Topic, group: group,
-		stop: w.Stop, restart: func() { w.restart(t) },
+		stop: w.Stop,
+		restart: func() {
+			check(t, forgetBrokerAssignments(dataDir))
+			w.restart(t)
+		},
 		unsettled: func(ctx context.Context) (int, error) {
 			return w.unsettled(ctx, conformance.Topic)
 		},
