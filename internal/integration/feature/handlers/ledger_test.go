@@ -5,6 +5,7 @@ package handlers_test
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -100,6 +101,8 @@ type ledger struct {
 
 	// fails, if set, reports whether a party gives up on a value when it first gets that value.
 	fails func(party string, value int) bool
+	// hasRounds is set if the test calls catchUp and replay until no work is left.
+	hasRounds bool
 
 	mu       sync.Mutex
 	values   map[view][]int
@@ -137,12 +140,13 @@ func newLedger(w *world, unique string) *ledger {
 
 	var err error
 	l.relay, err = outbox.NewRelay(w.jobs, l, outbox.Config{
-		Logger: quiet, Lease: eventually.Patience,
+		Logger: quiet, Lease: 2 * eventually.Patience, PublishTimeout: eventually.Patience,
 		MinRetryDelay: time.Millisecond, MaxRetryDelay: time.Millisecond,
 		MaxAttempts: outbox.Unlimited,
 	})
 	must(w.T, err)
-	l.runner, err = jobs.NewRunner(w.jobs, jobs.Config{Logger: quiet, Lease: eventually.Patience},
+	l.runner, err = jobs.NewRunner(w.jobs,
+		jobs.Config{Logger: quiet, Lease: eventually.Patience, Timeout: eventually.Patience},
 		jobs.Queue{Name: l.setter.Queue, Routes: []jobs.Route{{Type: l.setter, RunTx: run}}})
 	must(w.T, err)
 	return l
@@ -212,9 +216,9 @@ func (l *ledger) set(value int) handler {
 // catchUp publishes the events and runs the jobs that have been committed.
 func (l *ledger) catchUp() {
 	_, err := l.relay.RunOnce(l.Context())
-	l.want("the relay's error", err, nil)
+	l.checkStep("the relay", err)
 	_, err = l.runner.RunOnce(l.Context())
-	l.want("the runner's error", err, nil)
+	l.checkStep("the runner", err)
 }
 
 // replay acts as an operator who replays all the work that has been given up.
@@ -225,15 +229,42 @@ func (l *ledger) replay() {
 
 	ctx := l.Context()
 	_, err := jobs.OperatorOf(l.jobs).Replay(ctx, failures[worker]...)
-	l.want("the replay of jobs", err, nil)
+	l.checkStep("the replay of jobs", err)
 	_, err = l.jobs.(storage.Operator).ReplayDeadLetters(ctx,
 		storage.ReplayDeadLettersParams{IDs: failures[publisher]})
-	l.want("the replay of events", err, nil)
+	l.checkStep("the replay of events", err)
 	for n, name := range consumerNames {
 		_, err = l.dead.ReplayDeadMessages(ctx,
 			inboxstore.ReplayDeadMessagesParams{Consumer: name, IDs: failures[name]})
-		l.want("the replay of messages", cmp.Or(err, l.consumers[n].Upkeep(ctx)), nil)
+		l.checkStep("the replay of messages", cmp.Or(err, l.consumers[n].Upkeep(ctx)))
 	}
+}
+
+// checkStep fails the test if a step of catchUp or replay has failed. With rounds, a step may end
+// early in the two ways that a stall of the process causes, because the store's own limits are
+// fixed: an inbox gives a call 10 s, and MySQL ends the store's transactions after 5 s of silence.
+// The next round must then do the rest, in the same order.
+func (l *ledger) checkStep(step string, err error) {
+	l.Helper()
+	isStall := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, inbox.ErrConnectionLost)
+	if isStall && l.hasRounds {
+		l.Logf("%s ended early: %v", step, err)
+		return
+	}
+	l.want("the error of "+step, err, nil)
+}
+
+// progress counts the different values that the parties have seen or given up.
+func (l *ledger) progress() (n int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, values := range l.values {
+		n += len(slices.Compact(slices.Sorted(slices.Values(values))))
+	}
+	for _, ids := range l.failures {
+		n += len(ids)
+	}
+	return n
 }
 
 // check compares what the consumers and the jobs have seen of an account with its commits and row.

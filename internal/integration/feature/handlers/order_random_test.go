@@ -19,6 +19,7 @@ import (
 func randomWriters(w *world) {
 	const writers, transactions = 4, 20
 	l := newLedger(w, "")
+	l.hasRounds = true
 	divisors := map[string]int{publisher: 13, "first": 17, "second": 19, worker: 11}
 	l.fails = func(party string, value int) bool {
 		return party != commits && value%divisors[party] == 0
@@ -41,23 +42,42 @@ func randomWriters(w *world) {
 	}
 	all.Wait()
 
-	eventually.Equal(w.T, "unfinished work", func() (left string) {
-		l.catchUp()
-		l.replay()
-		job := "job WHERE queue = '" + l.setter.Queue + "' AND state = "
-		for _, rows := range []string{
-			"outbox", "outbox_dead", "inbox_dead",
-			job + "'ready'", job + "'blocked'", job + "'running'", job + "'dead'",
-		} {
-			if n := w.count(rows); n > 0 {
-				left += fmt.Sprintf("%d in %s; ", n, rows)
-			}
-		}
-		return left
-	}, "")
+	l.finish()
 	w.want("the parties that gave up on work", len(l.failures), len(divisors))
 	l.check(1)
 	l.check(2)
+}
+
+// finish catches up and replays until no work is left. Each failure holds its key until the next
+// round, so there are many rounds. The test's patience therefore starts again with each advance.
+func (l *ledger) finish() {
+	for isFinished := false; !isFinished; {
+		before := l.progress()
+		eventually.Succeeds(l.T, func() error {
+			l.catchUp()
+			l.replay()
+			left := l.unfinished()
+			isFinished = len(left) == 0
+			if isFinished || l.progress() > before {
+				return nil
+			}
+			return fmt.Errorf("no progress with this work: %q", left)
+		})
+	}
+}
+
+// unfinished describes the work that is left in each table.
+func (l *ledger) unfinished() (left []string) {
+	job := "job WHERE queue = '" + l.setter.Queue + "' AND state = "
+	for _, rows := range []string{
+		"outbox", "outbox_dead", "inbox_dead",
+		job + "'ready'", job + "'blocked'", job + "'running'", job + "'dead'",
+	} {
+		if n := l.count(rows); n > 0 {
+			left = append(left, fmt.Sprintf("%d in %s", n, rows))
+		}
+	}
+	return left
 }
 
 // writeAtRandom changes an account in one transaction, which may roll back.
