@@ -4,17 +4,21 @@ package relay_test
 
 import (
 	"context"
+	"io"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
 // TestAnEventThatIsResetByHandIsFound changes rows in every way in which an operator may, while the
-// relay remembers them as waiting for hours. Each must be found within about a minute.
+// relay remembers them as waiting for hours. A failed read brings the relay's sweep forward, so
+// that the test need not wait a minute. Package simulate tests the regular sweep.
 func TestAnEventThatIsResetByHandIsFound(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -23,7 +27,8 @@ func TestAnEventThatIsResetByHandIsFound(t *testing.T) {
 	recording := &outboxtest.RecordingPublisher{}
 	c := quick()
 	c.MinRetryDelay, c.MaxRetryDelay = 100*time.Hour, 100*time.Hour
-	relay, _ := w.run(w.store, publisherFunc(func(ctx context.Context, m *outbox.Message) error {
+	store := &failingRead{Store: w.store}
+	relay, _ := w.run(store, publisherFunc(func(ctx context.Context, m *outbox.Message) error {
 		if down.Load() && m.Key != "well" {
 			return outboxtest.ErrRefused
 		}
@@ -50,14 +55,21 @@ func TestAnEventThatIsResetByHandIsFound(t *testing.T) {
 		SELECT shard, id, type, version, topic, key, payload, content_type, seq FROM gone`)
 	w.exec(`DELETE FROM outbox WHERE seq = (SELECT min(seq) FROM outbox WHERE key = 'deleted')`)
 
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
-	messages, err := recording.Wait(ctx, 206)
-	if err != nil {
-		t.Fatalf("%d of 206 events were published, and %d are pending: %v", len(messages),
-			w.pending(), err)
-	}
-	w.once(messages, 206)
+	store.failsNext.Store(true)
+	w.once(w.published(recording, 206), 206)
 	eventually.Equal(w, "pending events", w.pending, 0)
 	eventually.Equal(w, "held", func() int { return relay.Stats().Held }, 0)
+}
+
+// failingRead is a store whose next read fails once failsNext is set.
+type failingRead struct {
+	*events.Store
+	failsNext atomic.Bool
+}
+
+func (s *failingRead) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
+	if s.failsNext.Swap(false) {
+		return storage.ReadResult{}, io.ErrUnexpectedEOF
+	}
+	return s.Store.Read(ctx, p)
 }
