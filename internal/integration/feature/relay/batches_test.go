@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/store/storage"
@@ -209,7 +210,7 @@ func TestOneBadEventOfABatchCostsOnlyItself(t *testing.T) {
 // TestEventsThatMayHaveEndedTheirProcessTravelAlone: their attempt began with a relay that
 // vanished, and never ended. The others travel in batches.
 func TestEventsThatMayHaveEndedTheirProcessTravelAlone(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store, ids := memory(t, things(40, 1)...)
 		w := &world{T: t}
 		vanished := w.join(store, time.Second)
@@ -279,7 +280,7 @@ func TestEventsThatMayHaveEndedTheirProcessTravelAlone(t *testing.T) {
 // TestRunEndsSoonThoughBatchesHang: it waits for the DrainTimeout, cancels them, and leaves their
 // events pending.
 func TestRunEndsSoonThoughBatchesHang(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newBroker()
 		store := outboxtest.NewMemStore(shards)
 		relay, err := outbox.NewRelay(store, outboxtest.InBatches(b), outbox.Config{

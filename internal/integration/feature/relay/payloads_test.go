@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/store/storage"
@@ -186,7 +187,7 @@ func refuseForADay(context.Context, *outbox.Message) error {
 }
 
 func TestRefusedLargeEventsStayWithinMaxInFlightBytes(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const keys, maxBytes = 100, 4 * megabyte
 		memory, _ := memory(t, documents(keys, 1, megabyte/2)...)
 		store, w := &distant{MemStore: memory}, &world{T: t}
@@ -205,7 +206,7 @@ func TestRefusedLargeEventsStayWithinMaxInFlightBytes(t *testing.T) {
 func TestPayloadsOfHeldKeysAreNotReadAgain(t *testing.T) {
 	for name, size := range map[string]int{"small": 100, "large": megabyte} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				memory, _ := memory(t, documents(10, 2, size)...)
 				store, w := &distant{MemStore: memory}, &world{T: t}
 				relay, stop := w.run(store, publisherFunc(refuseForADay),
@@ -223,7 +224,7 @@ func TestPayloadsOfHeldKeysAreNotReadAgain(t *testing.T) {
 }
 
 func TestLargeEventsCrossASlowLinkFromTheDatabase(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		memory, ids := memory(t, documents(10, 2, megabyte)...)
 		store, w := &distant{MemStore: memory}, &world{T: t}
 		store.rate = 50_000 // two payloads take longer than the lease
@@ -244,7 +245,7 @@ func TestABacklogIsNotSentAgainAndAgainOnASlowLinkToTheBroker(t *testing.T) {
 	for _, size := range []int{30_000, 300_000, megabyte} {
 		for _, inBatches := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%d bytes, batches %v", size, inBatches), func(t *testing.T) {
-				inBubble(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					memory, _ := memory(t, documents(backlog/size, 1, size)...)
 					broker, w := &line{rate: megabyte}, &world{T: t}
 					var publisher outbox.Publisher = broker
@@ -283,7 +284,7 @@ func (s *erasing) ReadPayloads(
 }
 
 func TestAnEventIsReadAgainIfItsPayloadHasChangedSinceItsRead(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		memory, _ := memory(t, documents(1, 1, 8*megabyte)...)
 		recording, w := &outboxtest.RecordingPublisher{}, &world{T: t}
 		_, stop := w.run(&erasing{MemStore: memory}, recording,

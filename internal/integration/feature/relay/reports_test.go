@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/store/storage"
@@ -135,7 +136,7 @@ func TestAnOutageIsTwoLinesInTheLog(t *testing.T) {
 		"Listen": "listening for other processes", "Maintain": "maintenance",
 	} {
 		t.Run(method, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				memory, _ := memory(t)
 				store := &failing{MemStore: memory}
 				w := &world{T: t}
@@ -179,7 +180,7 @@ func (w *world) enqueueInMemory(store *outboxtest.MemStore, d time.Duration) {
 // TestARelayThatCannotJoinSaysSoOnce has the database unreachable for an hour, and then reachable
 // again.
 func TestARelayThatCannotJoinSaysSoOnce(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		memory, ids := memory(t, things(5, 5)...)
 		store := &failing{MemStore: memory}
 		for _, method := range []string{"Join", "Renew", "Leave", "Read"} {
@@ -203,7 +204,7 @@ func TestARelayThatCannotJoinSaysSoOnce(t *testing.T) {
 }
 
 func TestRunReturnsWhatNoRetryMends(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		memory, _ := memory(t)
 		store := &failing{MemStore: memory}
 		store.set("Join", fmt.Errorf("%w: the tables are another service's", outbox.ErrUnusable))
@@ -235,7 +236,7 @@ func TestRunReturnsWhatWentWrongWhileDraining(t *testing.T) {
 		"a publish ends when its time ends": {nil, 5 * time.Second, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				memory, _ := memory(t, things(3, 1)...)
 				store := &failing{MemStore: memory}
 				store.set("Leave", test.leave)

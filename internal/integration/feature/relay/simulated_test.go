@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -23,16 +22,6 @@ import (
 // testing/synctest.
 
 const shards = 16
-
-// inBubble runs f in a bubble of testing/synctest, on one processor. With more, the race detector
-// of Go 1.26 crashes now and then (SIGSEGV), since two goroutines that look at the channels of
-// expired timers at once share the bubble's race context. On one processor the detector finds the
-// same races, because it compares by the happens-before relation.
-func inBubble(t *testing.T, f func(*testing.T)) {
-	t.Helper()
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	synctest.Test(t, f)
-}
 
 // memory returns a store in memory with the events committed, and their ids.
 func memory(t *testing.T, list ...outbox.Event) (*outboxtest.MemStore, []outbox.ID) {
@@ -57,7 +46,7 @@ func things(keys, n int) (list []outbox.Event) {
 }
 
 func TestABrokerThatIsDownFor20MinutesCostsNoAttempts(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		memory, ids := memory(t, things(20, 25)...)
 		store := &counting{Store: memory}
 		w := &world{T: t}
@@ -91,7 +80,7 @@ func TestABrokerThatIsDownFor20MinutesCostsNoAttempts(t *testing.T) {
 // TestTheLeaseIsRenewedWhileABatchTakesLonger has publishes last several times the lease, while
 // another relay waits for the shards.
 func TestTheLeaseIsRenewedWhileABatchTakesLonger(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const lease, each, n = 30 * time.Second, 5 * time.Second, 24
 		store, _ := memory(t, things(1, n)...)
 		w := &world{T: t}
@@ -164,7 +153,7 @@ func (s *hiding) ReadKeys(
 }
 
 func TestAFailedEventThatIsDeletedByHandHoldsItsKeyNoLonger(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		memory, ids := memory(t, things(1, 3)...)
 		store := &hiding{MemStore: memory}
 		w := &world{T: t}
@@ -192,7 +181,7 @@ func TestAFailedEventThatIsDeletedByHandHoldsItsKeyNoLonger(t *testing.T) {
 // TestRetriesAfterACrashAreInTime has a relay vanish. Its successor charges attempts before it
 // publishes, and the broker then refuses an event.
 func TestRetriesAfterACrashAreInTime(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store, ids := memory(t, things(1, 60)...)
 		w := &world{T: t}
 		vanished := w.join(store, time.Second)
@@ -223,7 +212,7 @@ func TestRetriesAfterACrashAreInTime(t *testing.T) {
 }
 
 func TestAnOperatorSeesHowManyEventsWaitAndForHowLong(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store, _ := memory(t, things(3, 2)...)
 		w := &world{T: t}
 		relay, _ := w.run(store, publisherFunc(func(context.Context, *outbox.Message) error {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
@@ -74,7 +75,7 @@ func (s *modest) ReadKeys(
 // shards. The first event of each key is refused once, so that the relay has to read due events and
 // resumed keys, too.
 func TestReadsThatFailForTheirSizeAreMadeSmaller(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		memory, ids := memory(t, things(60, 10)...)
 		store := &modest{MemStore: memory, most: 3}
 		w := &world{T: t}
@@ -160,7 +161,7 @@ func TestAnEventThatCannotBeSettledStandsInNoOthersWay(t *testing.T) {
 
 // TestARelayEndsThoughAnEventCanNeverBeSettled shows that Run returns in time, with an error.
 func TestARelayEndsThoughAnEventCanNeverBeSettled(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		memory, _ := memory(t, things(5, 1)...)
 		w := &world{T: t}
 		store := &failing{MemStore: memory}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -147,7 +148,7 @@ func simulateWith(
 		*outbox.Relay),
 ) {
 	t.Helper()
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store := outboxtest.NewMemStore(shards)
 		w := &world{T: t, reads: &counting{Store: store}}
 		relay, stop := w.run(w.reads, p, c)
@@ -187,7 +188,7 @@ func TestOpenIsTrueAsLongAsATopicCannotBeReached(t *testing.T) {
 // mistyped topic.
 func TestOpenIsFalseOnceNothingIsPendingThatCouldBeTried(t *testing.T) {
 	var log records
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		memory, ids := memory(t, things(1, 1)...)
 		w, store := &world{T: t}, &hiding{MemStore: memory}
 		relay, stop := w.run(store, publisherFunc(func(context.Context, *outbox.Message) error {
