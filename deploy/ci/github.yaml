@@ -12,7 +12,7 @@ jobs:
     env:
       BASE: origin/${{ github.base_ref }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # for the base branch and the merge base
       - uses: actions/setup-go@v6
