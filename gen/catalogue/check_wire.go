@@ -89,13 +89,14 @@ func (e *Event) completePlaces() {
 		x.ID = []string{id}
 	}
 	if x.Key == nil && len(e.Key) > 0 {
-		place := cmp.Or(x.Payload, "body")
+		var place strings.Builder
+		place.WriteString(cmp.Or(x.Payload, "body"))
 		for _, f := range e.Key {
 			if !f.Whole {
-				place += "." + pathStep.Replace(f.JSONName)
+				place.WriteString("." + pathStep.Replace(f.JSONName))
 			}
 		}
-		x.Key = []string{place}
+		x.Key = []string{place.String()}
 	}
 }
 

@@ -77,11 +77,11 @@ func (m *protoMessage) qualifyHiddenTypes(pkg string) {
 		if !strings.HasPrefix(f.kind, "map<") {
 			continue
 		}
-		var name string
+		var name strings.Builder
 		for _, word := range strings.FieldsFunc(f.name, func(r rune) bool { return r == '_' }) {
-			name += strings.ToUpper(word[:1]) + word[1:]
+			name.WriteString(strings.ToUpper(word[:1]) + word[1:])
 		}
-		isEntry[name+"Entry"] = true
+		isEntry[name.String()+"Entry"] = true
 	}
 	scope := strings.TrimSuffix("."+pkg, ".") + "."
 	for i, f := range m.fields {

@@ -48,13 +48,14 @@ func nameSharedSchemas(c *catalogue.Catalogue) map[string]string {
 
 	names, isTaken := map[string]string{}, map[string]bool{}
 	for _, text := range slices.SortedFunc(maps.Keys(files), byFile) {
-		base := "schema"
+		var base strings.Builder
+		base.WriteString("schema")
 		for _, word := range schemaWord.FindAllString(files[text], -1) {
-			base += strings.ToUpper(word[:1]) + word[1:]
+			base.WriteString(strings.ToUpper(word[:1]) + word[1:])
 		}
-		name := base
+		name := base.String()
 		for n := 2; isTaken[name]; n++ {
-			name = fmt.Sprint(base, n)
+			name = fmt.Sprint(base.String(), n)
 		}
 		names[text], isTaken[name] = name, true
 	}

@@ -72,7 +72,7 @@ func (c *converter) topicExpression(address string, channel *node) string {
 	if strings.HasPrefix(address, "^") || strings.ContainsAny(address, `\[(|`) {
 		return address
 	}
-	var expression string
+	var expression strings.Builder
 	for _, at := range addressPart.FindAllStringIndex(address, -1) {
 		before, part, after := address[:at[0]], address[at[0]:at[1]], address[at[1]:]
 		isWord := func(separator string) bool {
@@ -81,24 +81,24 @@ func (c *converter) topicExpression(address string, channel *node) string {
 		}
 		switch {
 		case len(part) > 1 && strings.HasSuffix(part, "}"):
-			expression += c.parameterExpression(strings.Trim(part, "${}"), channel)
+			expression.WriteString(c.parameterExpression(strings.Trim(part, "${}"), channel))
 		case part == ".#", part == "/#":
-			expression += `(?:[./].+)?`
+			expression.WriteString(`(?:[./].+)?`)
 		case part == "#.", part == "#/":
-			expression += `(?:.+[./])?`
+			expression.WriteString(`(?:.+[./])?`)
 		case part == "*" && isWord("."):
-			expression += `[^.]+`
+			expression.WriteString(`[^.]+`)
 		case part == "+" && (isWord("/") || isWord(".")):
-			expression += `[^/]+`
+			expression.WriteString(`[^/]+`)
 		case part == "*", part == "#":
-			expression += `.*`
+			expression.WriteString(`.*`)
 		case part == ">":
-			expression += `.+`
+			expression.WriteString(`.+`)
 		default:
-			expression += regexp.QuoteMeta(part)
+			expression.WriteString(regexp.QuoteMeta(part))
 		}
 	}
-	return expression
+	return expression.String()
 }
 
 // parameterExpression matches a parameter's values. AsyncAPI 2 lists them in the schema.

@@ -52,8 +52,8 @@ func (c *converter) selectRestored(document *node, root *source.Node, schemas ma
 	for _, p := range types.Pairs {
 		name := p.Key.Text
 		c.types = append(c.types, &declaration{
-			naming: naming{candidates: []string{name, exported(service) + name}, own: name},
-			name:   name, origin: schemas[name],
+			candidates: []string{name, exported(service) + name}, own: name,
+			name: name, origin: schemas[name],
 		})
 	}
 }

@@ -114,13 +114,14 @@ func (c *converter) untagged(groups map[string][]alternative, origin *node) type
 	if g := groups[kindNumber]; g != nil && c.scalar(kindNumber, g).text == rawJSON.text {
 		return rawJSON
 	}
-	key := "union"
+	var key strings.Builder
+	key.WriteString("union")
 	for _, kind := range kinds {
-		key += " " + keyOf(groups[kind]...)
+		key.WriteString(" " + keyOf(groups[kind]...))
 	}
 	name := namingOf(origin)
 	name.suffixes = wrapperSuffixes
-	return c.declare(key, name, origin, func(d *declaration) {
+	return c.declare(key.String(), name, origin, func(d *declaration) {
 		for _, kind := range kinds {
 			if group := groups[kind]; kind == kindObject && c.areDistinct(group) {
 				for i, a := range group {

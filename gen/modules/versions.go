@@ -27,14 +27,15 @@ func CheckVersions(ctx context.Context, catalogue string, nameOf func(file strin
 	}
 
 	var text strings.Builder
-	command := "go get"
+	var command strings.Builder
+	command.WriteString("go get")
 	for _, path := range slices.Sorted(maps.Keys(versions)) {
 		fmt.Fprintf(&text, "  %s %s\n", path, versions[path])
-		command += " " + path + "@" + newest
+		command.WriteString(" " + path + "@" + newest)
 	}
 	return fmt.Errorf("%s requires outboxgen's modules at different versions:\n%s"+
 		"run this in that module, and generate again:\n  %s",
-		nameOf(layout.Below(root, "go.mod")), &text, command)
+		nameOf(layout.Below(root, "go.mod")), &text, command.String())
 }
 
 // findBehind returns the newest of the versions, and the modules that belong to an earlier release.

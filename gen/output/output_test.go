@@ -30,7 +30,7 @@ func newWorld(t *testing.T) *world {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = root.Close() })
-	return &world{t: t, Dir: output.Dir{Root: root}, path: path}
+	return &world{t: t, Root: root, path: path}
 }
 
 func (w *world) put(name, data string) {

@@ -67,9 +67,10 @@ var bodies = map[string]string{
 
 // enum declares an enum whose values are numbered from zero.
 func enum(name, values string) string {
-	text := "enum " + name + " {"
+	var text strings.Builder
+	text.WriteString("enum " + name + " {")
 	for number, value := range strings.Fields(values) {
-		text += fmt.Sprintf(" %s = %d;", value, number)
+		fmt.Fprintf(&text, " %s = %d;", value, number)
 	}
-	return text + " }"
+	return text.String() + " }"
 }

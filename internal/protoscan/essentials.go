@@ -176,11 +176,11 @@ func (e *editor) reduceOption(name int) (isEssential bool) {
 	}
 
 	// The longest name that is kept has three tokens, as in "features . field_presence".
-	var whole string
+	var whole strings.Builder
 	for i := name; i <= name+3 && !strings.Contains("=;", e.token(i)); i++ {
-		whole += e.token(i)
+		whole.WriteString(e.token(i))
 	}
-	return slices.Contains(e.keptOptions, strings.TrimPrefix(whole, "features."))
+	return slices.Contains(e.keptOptions, strings.TrimPrefix(whole.String(), "features."))
 }
 
 // token returns "" beyond the end of the file.

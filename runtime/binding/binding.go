@@ -69,7 +69,7 @@ type Endpoints struct {
 
 // AddConsumer is for generated code.
 func (s *Set) AddConsumer(name, field string, handled bool, i inboxstore.Maintained) {
-	c := Consumer{Entry: Entry{Name: name, Field: field, Handled: handled}, Inbox: i}
+	c := Consumer{Name: name, Field: field, Handled: handled, Inbox: i}
 	if i != nil {
 		c.FormerTopics = i.Config().ExtraTopics
 	}

@@ -34,11 +34,12 @@ type storeRow struct {
 
 // matches reports whether the store's name, state or problems contain a text in lower case.
 func (row storeRow) matches(search string) bool {
-	text := row.Name + "\n" + row.State
+	var text strings.Builder
+	text.WriteString(row.Name + "\n" + row.State)
 	for _, p := range row.Problems {
-		text += "\n" + p.Subject + ": " + p.Reason
+		text.WriteString("\n" + p.Subject + ": " + p.Reason)
 	}
-	return strings.Contains(strings.ToLower(text), search)
+	return strings.Contains(strings.ToLower(text.String()), search)
 }
 
 type storesView struct {
@@ -106,7 +107,7 @@ func (d *directory) count(all []stores.Location) {
 			row.Summary, err = st.Summarise(ctx, d.service(), h.config.Consumers, countLimit)
 		}
 		if err != nil {
-			row = storeRow{Summary: offline.Summary{State: offline.StateOf(err)}, Failed: true}
+			row = storeRow{State: offline.StateOf(err), Failed: true}
 		}
 		if offline.IsSuspended(err) {
 			row.Failed, row.Suspension = false, err.Error()

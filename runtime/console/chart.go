@@ -100,11 +100,12 @@ func (p plot) tips(all []series) (tips []tip) {
 	left := p.x(p.samples[0])
 	for group := range slices.Chunk(p.samples, len(p.samples)/chartTips+1) {
 		f := group[len(group)-1]
-		text := stamp(f.At)
+		var text strings.Builder
+		text.WriteString(stamp(f.At))
 		for _, s := range all {
-			text += "\n" + s.Name + ": " + p.format(p.value(s.of(f)))
+			text.WriteString("\n" + s.Name + ": " + p.format(p.value(s.of(f))))
 		}
-		tips, left = append(tips, tip{left, max(0, p.x(f)-left), text}), p.x(f)
+		tips, left = append(tips, tip{left, max(0, p.x(f)-left), text.String()}), p.x(f)
 	}
 	return tips
 }

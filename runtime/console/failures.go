@@ -92,7 +92,7 @@ func (r *request) groupList(
 	type identity struct{ owner, typeName, pattern string }
 	known, examined := map[identity]*failureGroup{}, 0
 
-	s := selection{Selection: operation.Selection{State: state}}
+	s := selection{State: state}
 	err := r.visit(ctx, l, s, window{limit: scanSize}, func(row record) bool {
 		examined++
 		if examined > countLimit && !r.form.Has("all") {

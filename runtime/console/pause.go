@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
@@ -62,10 +61,11 @@ func (h *Handler) setPaused(ctx context.Context, v pauseView, actor, reason stri
 		return err
 	}
 	do := strings.ToLower(v.Verb)
-	entry := operation.Entry{Store: h.store, Action: storage.Action{
-		ID: uuid.Must(uuid.NewV7()), Actor: actor, Reason: reason, Command: command + " " + do,
+	entry := operation.Entry{
+		Store: h.store,
+		ID:    uuid.Must(uuid.NewV7()), Actor: actor, Reason: reason, Command: command + " " + do,
 		Selection: v.Kind + "=" + v.Name,
-	}}
+	}
 	err = entry.Add(ctx, 0)
 	if err == nil {
 		err = set(ctx, do == "pause")

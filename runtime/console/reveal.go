@@ -130,10 +130,10 @@ func (r *request) auditReveal() error {
 	if !r.isUnmasked() || isPlaceholder {
 		return nil
 	}
-	entry := operation.Entry{Store: r.store, Action: storage.Action{
-		ID: uuid.Must(uuid.NewV7()), Actor: r.Actor, Reason: r.reveal.Reason,
+	entry := operation.Entry{
+		Store: r.store, ID: uuid.Must(uuid.NewV7()), Actor: r.Actor, Reason: r.reveal.Reason,
 		Command: "reveal " + r.Page, Selection: cmp.Or(r.shown.selection, "all"),
-	}}
+	}
 	return entry.Add(r.http.Context(), r.shown.rows)
 }
 

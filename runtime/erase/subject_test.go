@@ -80,7 +80,7 @@ func TestSubjectsCompareByType(t *testing.T) {
 		{"7", "several", `{"guests":[{"id":6,"age":7}]}`, someoneElse},
 		{"Ab", "string", `{"id":"ab"}`, someoneElse},
 	} {
-		r := candidate{Row: erasestore.Row{Type: c.name, Version: 1, Payload: []byte(c.payload)}}
+		r := candidate{Type: c.name, Version: 1, Payload: []byte(c.payload)}
 		if got := ownerOf(t, c.subject, r); got != c.want {
 			t.Errorf("subject %s in %s %s: got %d, want %d", c.subject, c.name, c.payload, got,
 				c.want)
@@ -97,7 +97,7 @@ func TestIDIsFoundInAMessagesKeyHeadersAndOriginal(t *testing.T) {
 			Attributes: [][2][]byte{{[]byte("user"), []byte(id)}},
 		}).Restore,
 	} {
-		d := inboxstore.DeadMessage{Message: outbox.Message{Type: "uuid", Version: 1}}
+		d := inboxstore.DeadMessage{Type: "uuid", Version: 1}
 		set(&d.Message)
 		if got := ownerOf(t, id, candidateOf(&d)); got != mentioned {
 			t.Errorf("%s: got %d, want %d", place, got, mentioned)
@@ -127,7 +127,7 @@ func TestMentionsAreFoundInAnySpellingButNotInOtherNumbers(t *testing.T) {
 		{"12", `["2026-12-01T12:00:00Z",12.5,112]`, false},
 	} {
 		s, _ := newSubject(c.subject, types)
-		r := candidate{Row: erasestore.Row{Payload: []byte(c.payload)}}
+		r := candidate{Payload: []byte(c.payload)}
 		s.ownerOf(&r, new(erasestore.Type))
 		if got := s.isMentionedIn(&r); got != c.want {
 			t.Errorf("%s in %s: got %v, want %v", c.subject, c.payload, got, c.want)
@@ -141,7 +141,7 @@ func TestUndeclaredMembersOfAnEnvelopeAreFound(t *testing.T) {
 		`{"type":"a","data":{"object":{"n":1}}}`:                false,
 		`{"type":"a","data":{"object":{"n":1},"previous":"x"}}`: true,
 	} {
-		d := inboxstore.DeadMessage{Message: outbox.Message{Payload: []byte(`{"n":1}`)}}
+		d := inboxstore.DeadMessage{Payload: []byte(`{"n":1}`)}
 		(&received.Stored{Body: []byte(body)}).Restore(&d.Message)
 		r := candidateOf(&d)
 		if got := envelopeHasUndeclared(&r, f); got != want {

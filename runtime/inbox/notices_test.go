@@ -20,7 +20,7 @@ func TestNoticesKeepTheirStoredForm(t *testing.T) {
 		i := inbox.New("books", s, routes).Configure(inbox.Config{
 			Catalogue: inbox.Catalogue{Service: "orders", Former: []string{"order.paid"}},
 		})
-		dead := []inboxstore.DeadMessage{{Consumer: "books", Message: outbox.Message{Key: "o1"}}}
+		dead := []inboxstore.DeadMessage{{Consumer: "books", Key: "o1"}}
 		_, err := i.Handle(ctx, &outbox.Message{Source: "orders", Type: "order.paid"})
 		err = errors.Join(err, i.Upkeep(ctx), i.SetPaused(ctx, true), i.SetPaused(ctx, true),
 			i.Commands().ReserveKeys(ctx, dead, true))

@@ -84,7 +84,7 @@ type place struct {
 
 func (r *run) start(ctx context.Context, attempt func(context.Context) (Outcome, error)) *place {
 	p := &place{
-		Result: inboxstore.Result{Err: handlertx.ErrGoexit}, run: r,
+		Err: handlertx.ErrGoexit, run: r,
 		joined: make(chan struct{}), released: make(chan struct{}), done: make(chan struct{}),
 	}
 	go func() {

@@ -30,7 +30,7 @@ func (*changingQueue) Move(context.Context, []jobstore.Ref, jobstore.Move) ([]in
 
 func TestClaimStartsOneJobOfAKeyWhenAnEarlierJobAppearsBetweenItsReads(t *testing.T) {
 	job := func(seq int64, blocked bool) jobstore.Candidate {
-		return jobstore.Candidate{Ref: jobstore.Ref{Seq: seq, Key: "a"}, Blocked: blocked}
+		return jobstore.Candidate{Seq: seq, Key: "a", Blocked: blocked}
 	}
 	c := choice{claim: jobstore.Claim{Limit: 2}, s: &changingQueue{pages: [][]jobstore.Candidate{
 		{job(2, false), job(3, true)},

@@ -16,7 +16,7 @@ func init() {
 }
 
 func sourceOf(t *Type, args []byte) scrub.Source {
-	return scrub.Source{Schema: scrub.Schema{Value: t.Args, Public: t.PublicArgs}, Data: args}
+	return scrub.Source{Value: t.Args, Public: t.PublicArgs, Data: args}
 }
 
 // cleanError returns err without the personal data of a job's arguments and cursor, and of

@@ -83,7 +83,7 @@ func (r *replay) warnOfParked(ctx context.Context, events []retained) {
 	if store == nil {
 		return
 	}
-	f := inboxstore.Filter{Consumer: r.consumer, Filter: storage.Filter{Key: r.filter.Key}}
+	f := inboxstore.Filter{Consumer: r.consumer, Key: r.filter.Key}
 	page, _ := store.ListDeadMessages(ctx,
 		inboxstore.ListDeadMessagesParams{Filter: f, Limit: survey.Limit})
 	isParked := map[outbox.ID]bool{}

@@ -182,7 +182,7 @@ func checkIncident(t *testing.T, store *shifting) {
 func TestOrdinaryReadsNeedNoFurtherCheck(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		store := &shifting{incident: incident{changesServer: true}, during: "Read"}
+		store := &shifting{changesServer: true, during: "Read"}
 		relay := runShifting(t, store, func(*outbox.Relay, *outbox.Message) {})
 
 		const events, gap, checksPerSecond = 1000, 10 * time.Millisecond, 10

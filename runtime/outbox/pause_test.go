@@ -141,7 +141,7 @@ func TestCommittedEventsCauseOneReadOfTheirOwner(t *testing.T) {
 		if got, reads := p.waits(t), p.reads(); got != time.Second/10 || reads != 1 {
 			t.Fatalf("got a pause of %v and %d reads, want one read at the wake-up", got, reads)
 		}
-		read := []storage.Item{{Position: storage.Position{Shard: 1}}}
+		read := []storage.Item{{Shard: 1}}
 		if first, second := p.announced.read(read), p.announced.read(read); !first || second {
 			t.Fatalf("announced: got %v and %v, want only the first read", first, second)
 		}
@@ -165,7 +165,7 @@ func TestExpectedEventsAreSoughtUntilSeenOrExpired(t *testing.T) {
 				age += got
 			}
 			if seenAfter < p.maxPoll {
-				p.announced.read([]storage.Item{{Message: Message{ID: id}}})
+				p.announced.read([]storage.Item{{ID: id}})
 			}
 			if got := p.waits(t); got != time.Second {
 				t.Fatalf("got a pause of %v in the end, want a second", got)

@@ -43,7 +43,7 @@ func Example() {
 
 // shopHandlers stands in for generated code.
 var shopHandlers = binding.Set{Service: "shop/orders", Endpoints: &binding.Endpoints{
-	Entry: binding.Entry{Field: "API", Handled: true},
+	Field: "API", Handled: true,
 	Handler: func(*slog.Logger, metrics.Observer) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(http.StatusCreated)

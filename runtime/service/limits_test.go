@@ -71,7 +71,7 @@ func (s sweeping) Publisher(context.Context, transport.Topology) (outbox.Publish
 func newCapturedConfig(role string) (service.Config, *broker) {
 	c, b := newConfig()
 	c.Store, c.Roles = capturedStore{Store: outboxtest.NewMemStore(1)}, []string{role}
-	c.Handlers.Types = []outbox.PayloadType{{EventType: outbox.EventType{Captured: true}}}
+	c.Handlers.Types = []outbox.PayloadType{{Captured: true}}
 	c.Handlers.Endpoints = endpoints(nil)
 	c.Handlers.Endpoints.Handler = func(*slog.Logger, metrics.Observer) http.Handler {
 		_ = b.record("serving")

@@ -126,7 +126,7 @@ func newConfig() (service.Config, *broker) {
 
 func endpoints(h http.HandlerFunc) *binding.Endpoints {
 	return &binding.Endpoints{
-		Entry:   binding.Entry{Field: "API", Handled: true},
+		Field: "API", Handled: true,
 		Handler: func(*slog.Logger, metrics.Observer) http.Handler { return h },
 	}
 }

@@ -26,7 +26,7 @@ func (q *limitedQueue) DeliveryLimit(context.Context) (int, error) {
 
 func TestHoldingStopsAtHalfTheDeliveryLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := &limitedQueue{script: script{deliveries: map[string]int{}}}
+		q := &limitedQueue{deliveries: map[string]int{}}
 		q.handle = func(context.Context, string) error { return inbox.ErrUnknownVersion }
 		q.limit.Store(12)
 		s, err := subscribe.New(nil, q, subscribe.Config{Logger: slog.New(slog.DiscardHandler)})

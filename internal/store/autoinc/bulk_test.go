@@ -77,7 +77,7 @@ func TestWatermarkPassesLargeTransactionsAndReportsEveryCommit(t *testing.T) {
 		var r storage.WatermarkResult
 		call := func(pause time.Duration, key string) {
 			db.now, db.examined = db.now.Add(pause), 0
-			read := &storage.ReadResult{Items: []storage.Item{{Message: storage.Message{Key: key}}}}
+			read := &storage.ReadResult{Items: []storage.Item{{Key: key}}}
 			r, _ = db.source().
 				Watermark(t.Context(), storage.WatermarkParams{State: r.State, Read: read})
 		}

@@ -66,11 +66,11 @@ func (c *consuming[Tx]) testDeadFilters() {
 		{of(storage.Filter{Key: "k0"}), 5},
 		{of(storage.Filter{Key: "k2"}), 0},
 		{inboxstore.Filter{
-			Filter: storage.Filter{Key: "k0", Type: "thing.happened"}, Consumer: consumer,
+			Key: "k0", Type: "thing.happened", Consumer: consumer,
 		}, 4},
 		{of(storage.Filter{IDs: []outbox.ID{messages[7].ID, messages[1].ID, uuid.New()}}), 2},
 		{inboxstore.Filter{
-			Filter: storage.Filter{IDs: []outbox.ID{messages[7].ID}}, Consumer: consumer,
+			IDs: []outbox.ID{messages[7].ID}, Consumer: consumer,
 		}, 0},
 		{of(storage.Filter{Error: "no s"}), 8},
 		{of(storage.Filter{Error: "%"}), 0},
@@ -92,8 +92,10 @@ func (c *consuming[Tx]) testDeadFilters() {
 	c.equal("counted up to a limit", counted, 3)
 
 	// A consumer's own lookups have another query. The last id is another consumer's.
-	lookup := inboxstore.Filter{Consumer: consumer, State: inboxstore.StateAny}
-	lookup.IDs = []outbox.ID{all[4].ID, all[1].ID, all[4].ID, all[2].ID, all[7].ID}
+	lookup := inboxstore.Filter{
+		Consumer: consumer, State: inboxstore.StateAny,
+		IDs: []outbox.ID{all[4].ID, all[1].ID, all[4].ID, all[2].ID, all[7].ID},
+	}
 	for limit, want := range map[int][]inboxstore.DeadMessage{
 		9: {all[1], all[2], all[4]}, 2: {all[1], all[2]},
 	} {

@@ -153,7 +153,7 @@ func TestWaitingMessageOfAnEventThatHasLeftItsCodecStaysReadable(t *testing.T) {
 
 	failure = outbox.ErrPermanent
 	for topic, want := range map[string]error{"orders": external.ErrUnreadable, "json": nil} {
-		r.types = []outbox.PayloadType{{EventType: outbox.EventType{Name: m.Type, Topic: topic}}}
+		r.types = []outbox.PayloadType{{Name: m.Type, Topic: topic}}
 		if got, err := r.Refresh(ctx, parked(t, m)); !errors.Is(err, want) || got.ID != m.ID {
 			t.Errorf("on the topic %s: got %v, want %v", topic, err, want)
 		}

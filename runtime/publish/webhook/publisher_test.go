@@ -44,8 +44,7 @@ func returning(err error) handler {
 }
 
 func receiverOf(t *testing.T, first handler, more ...inbox.Handler) *Receiver {
-	config := ReceiverConfig{Secrets: []string{secret}}
-	config.Logger = slog.New(slog.DiscardHandler)
+	config := ReceiverConfig{Secrets: []string{secret}, Logger: slog.New(slog.DiscardHandler)}
 	r, err := NewReceiver(config, append([]inbox.Handler{first}, more...)...)
 	must(t, err)
 	return r

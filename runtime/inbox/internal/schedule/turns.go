@@ -56,7 +56,7 @@ func (q *turnQueue) charge(active []*Call) {
 func (s *Scheduler) AwaitTurn(
 	ctx context.Context, key AttemptKey, created time.Time,
 ) (release func()) {
-	turn := &Call{Request: Request{Key: key, Arrived: created}, admitted: make(chan struct{})}
+	turn := &Call{Key: key, Arrived: created, admitted: make(chan struct{})}
 	s.mu.Lock()
 	turn.class = s.classOf(turn.Request)
 	s.turns.push(turn)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
@@ -170,9 +169,7 @@ func (w *Store[Tx]) readPage(ctx context.Context, view *DeadView) error {
 
 // withIDs selects the consumer's dead and waiting messages that have one of the ids.
 func (w *Store[Tx]) withIDs(ids ...outbox.ID) Filter {
-	return Filter{
-		Filter: storage.Filter{IDs: ids}, Consumer: w.consumer, State: inboxstore.StateAny,
-	}
+	return Filter{IDs: ids, Consumer: w.consumer, State: inboxstore.StateAny}
 }
 
 // FindStored returns the dead and waiting messages with the given ids. The result has every id.

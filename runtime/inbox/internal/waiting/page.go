@@ -35,7 +35,7 @@ type entry struct {
 }
 
 func (w *Store[Tx]) newEntry(row *DeadMessage, m *outbox.Message) *entry {
-	return &entry{Pass: Pass{consumer: w.consumer, event: m.ID, Row: row}, message: m, number: 1}
+	return &entry{consumer: w.consumer, event: m.ID, Row: row, message: m, number: 1}
 }
 
 func (e *entry) isApplied() bool {

@@ -122,16 +122,17 @@ func unsupported(version string) bool {
 func isImitation(version string) bool { return has("TiDB")(version) || has("Vitess")(version) }
 
 func readSettings(ctx context.Context, conn *sql.Conn) (settings, error) {
-	query := "SHOW SESSION VARIABLES WHERE Variable_name IN ('log_bin', 'wait_timeout', " +
+	var query strings.Builder
+	query.WriteString("SHOW SESSION VARIABLES WHERE Variable_name IN ('log_bin', 'wait_timeout', " +
 		"'innodb_lock_wait_timeout', 'character_set_client', 'character_set_connection', " +
 		"'read_only', 'innodb_read_only', 'transaction_read_only', 'tx_read_only', " +
-		"'innodb_snapshot_isolation'"
+		"'innodb_snapshot_isolation'")
 	for _, r := range refusals {
-		query += ", '" + r.name + "'"
+		query.WriteString(", '" + r.name + "'")
 	}
-	query += ", '" + strings.Join(durabilityVariables, "', '") + "'"
+	query.WriteString(", '" + strings.Join(durabilityVariables, "', '") + "'")
 
-	s, err := pairs(ctx, conn, query+")")
+	s, err := pairs(ctx, conn, query.String()+")")
 	if s["log_bin"] != "ON" {
 		delete(s, "binlog_format")
 		delete(s, "sync_binlog")

@@ -105,7 +105,7 @@ func erasableEvents[R erasableEventRow](rows []*R, err error) ([]erasestore.Row,
 	return adapter.Map(rows, func(row *R) erasestore.Row {
 		r := outboxdb.ScanPendingRow(*row)
 		return erasestore.Row{
-			PageEnd: storage.PageEnd{At: fromTime(r.At), Seq: r.Seq}, ID: fromID(r.ID),
+			At: fromTime(r.At), Seq: r.Seq, ID: fromID(r.ID),
 			Type:    r.Type,
 			Version: int(r.Version), Key: r.Key, Headers: fromJSON(r.Headers), Size: r.Size,
 			Payload: r.Payload, ContentType: r.ContentType, Blocking: fromBool(r.Blocking),
@@ -181,7 +181,7 @@ func (e erasure[Tx]) DiscardMessage(
 
 func erasableJob(r *outboxdb.ScanJobsRow) erasestore.Row {
 	return erasestore.Row{
-		PageEnd: storage.PageEnd{Seq: r.Seq}, ID: fromID(r.ID), Type: r.Type,
+		Seq: r.Seq, ID: fromID(r.ID), Type: r.Type,
 		Version: int(r.Version),
 		Key:     r.Key, Headers: []byte(r.Headers), Size: r.Size, Payload: r.Payload,
 		Result: []byte(r.Result), State: cmp.Or(r.Outcome, r.State),

@@ -41,5 +41,5 @@ func (q jobQueries) EndedHolds(ctx context.Context, limit int) ([]jobstore.Hold,
 
 func jobHold[R outboxdb.ListJobHoldsRow | outboxdb.ListEndedJobHoldsRow](row *R) jobstore.Hold {
 	r := outboxdb.ListJobHoldsRow(*row)
-	return jobstore.Hold{Ref: jobstore.Ref{Seq: r.Seq, Fence: r.Fence, Key: r.Key}, Queue: r.Queue}
+	return jobstore.Hold{Seq: r.Seq, Fence: r.Fence, Key: r.Key, Queue: r.Queue}
 }

@@ -59,7 +59,7 @@ func NewPgx(c *Catalogue, pool *pgxpool.Pool, consumers int) *Outbox[pgx.Tx] {
 func DetachedPgx(c *Catalogue) *Outbox[pgx.Tx] { return new(pgxPool).newStore(c) }
 
 func (p *pgxPool) newStore(c *Catalogue) *Outbox[pgx.Tx] {
-	p.s = &Store{catalogue: c, engine: engine{pool: p}}
+	p.s = &Store{catalogue: c, pool: p}
 	return &Outbox[pgx.Tx]{Store: p.s, driver: p}
 }
 

@@ -41,13 +41,11 @@ func deadMessageOf[R deadRows](row *R) inboxstore.DeadMessage {
 	r := outboxdb.ListDeadMessagesRow(*row)
 	headers, _ := adapter.DecodeHeaders(fromJSON(r.Headers)) // AddDeadMessage wrote them
 	d := inboxstore.DeadMessage{
-		Message: outbox.Message{
-			ID: fromID(r.EventID), Type: r.Type, Version: int32(r.Version), Source: r.Source,
-			Topic: r.Topic, Key: r.Key, Payload: r.Payload, ContentType: r.ContentType,
-			Headers: headers, CausationID: fromID(r.CausationID), CreatedAt: fromTime(r.CreatedAt),
-			ReplayID: fromID(r.ReplayID),
-		},
-		Number: r.Number, Consumer: r.Consumer, Attempts: int32(r.Attempts), Error: r.LastError,
+		ID: fromID(r.EventID), Type: r.Type, Version: int32(r.Version), Source: r.Source,
+		Topic: r.Topic, Key: r.Key, Payload: r.Payload, ContentType: r.ContentType,
+		Headers: headers, CausationID: fromID(r.CausationID), CreatedAt: fromTime(r.CreatedAt),
+		ReplayID: fromID(r.ReplayID), Number: r.Number, Consumer: r.Consumer,
+		Attempts: int32(r.Attempts), Error: r.LastError,
 		DiedAt: fromTime(r.DiedAt), Blocking: fromBool(r.Blocking),
 		Replaying: fromBool(r.Replaying), Replays: int32(r.Replays),
 		Omitted: int(r.Size) - len(r.Payload),

@@ -52,7 +52,7 @@ func NewSQL(c *Catalogue, pool *sql.DB, consumers int) *Outbox[*sql.Tx] {
 func DetachedSQL(c *Catalogue) *Outbox[*sql.Tx] { return new(sqlPool).newStore(c) }
 
 func (p *sqlPool) newStore(c *Catalogue) *Outbox[*sql.Tx] {
-	p.s = &Store{catalogue: c, engine: engine{pool: p}}
+	p.s = &Store{catalogue: c, pool: p}
 	return &Outbox[*sql.Tx]{Store: p.s, driver: p}
 }
 

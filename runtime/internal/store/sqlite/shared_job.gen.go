@@ -102,7 +102,7 @@ func (q jobQueries) Candidates(
 	})
 	return adapter.Map(rows, func(r *outboxdb.ListJobCandidatesRow) jobstore.Candidate {
 		return jobstore.Candidate{
-			Ref:     jobstore.Ref{Seq: r.Seq, Fence: r.Fence, Key: r.Key},
+			Seq: r.Seq, Fence: r.Fence, Key: r.Key,
 			Blocked: fromBool(r.Blocked), DueAt: fromTime(r.AvailableAt),
 		}
 	}), q.s.failed("jobs: claim", err)
@@ -122,7 +122,7 @@ func claimedJob[R outboxdb.ClaimJobsRow | outboxdb.StartJobsRow](row *R) jobstor
 	r := outboxdb.ClaimJobsRow(*row)
 	payload, size := claimedPayload(&r)
 	return jobstore.Claimed{
-		Ref: jobstore.Ref{Seq: r.Seq, Fence: r.Fence, Key: r.Key}, ID: fromID(r.ID),
+		Seq: r.Seq, Fence: r.Fence, Key: r.Key, ID: fromID(r.ID),
 		Type: storage.TypeName(r.Type, int(r.Version)), Attempts: int(r.Attempts),
 		Cancel: fromBool(r.Cancel), Payload: payload, Headers: r.Headers, Cursor: r.Cursor,
 		Error: r.LastError, DueAt: fromTime(r.DueAt), LeaseEnd: fromTime(r.AvailableAt),
@@ -268,16 +268,14 @@ func (q jobQueries) Find(
 		Queues: toList(queues), States: toList(states),
 	})
 	return adapter.Map(rows, func(r *outboxdb.FindJobsRow) jobstore.Job {
-		return jobstore.Job{Ref: jobstore.Ref{Seq: r.Seq}, ID: fromID(r.ID)}
+		return jobstore.Job{Seq: r.Seq, ID: fromID(r.ID)}
 	}), q.s.failed("jobs: list", err)
 }
 
 func storedJob[R outboxdb.GetJobsRow | outboxdb.ListJobsRow](row *R) jobstore.Job {
 	r := outboxdb.GetJobsRow(*row)
 	return jobstore.Job{
-		Ref: jobstore.Ref{
-			Seq: r.Seq, Fence: r.Fence, Key: r.Key, Outcome: jobstore.State(r.Outcome),
-		},
+		Seq: r.Seq, Fence: r.Fence, Key: r.Key, Outcome: jobstore.State(r.Outcome),
 		ID: fromID(r.ID), Queue: r.Queue, Type: r.Type, Version: int(r.Version),
 		Attempts: int(r.Attempts), State: jobstore.State(r.State), Cancel: fromBool(r.Cancel),
 		Cursor: r.Cursor, Error: r.LastError, Headers: r.Headers,

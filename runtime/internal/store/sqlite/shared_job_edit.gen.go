@@ -83,9 +83,7 @@ func jobRecords[R jobRecordRow](rows []*R, err error) ([]*jobstore.Record, error
 func jobRecord[R jobRecordRow](row *R) *jobstore.Record {
 	r := outboxdb.InspectJobRow(*row)
 	return &jobstore.Record{
-		Ref: jobstore.Ref{
-			Seq: r.Seq, Fence: r.Fence, Key: r.Key, Outcome: jobstore.State(r.Outcome),
-		},
+		Seq: r.Seq, Fence: r.Fence, Key: r.Key, Outcome: jobstore.State(r.Outcome),
 		ID: fromID(r.ID), Queue: r.Queue, Type: r.Type, Now: fromTime(r.ReadAt),
 		State: jobstore.State(r.State), Priority: int(r.Priority), Attempts: int(r.Attempts),
 		Cancel: fromBool(r.Cancel), Unique: fromID(r.UniqueKey), UniqueWhile: r.UniqueWhile,

@@ -175,12 +175,10 @@ func (s *Store) itemsOf[R eventRows](rows []*R) []storage.Item {
 func (s *Store) itemOf[R eventRows](row *R) storage.Item {
 	r := eventRow(*row)
 	i := storage.Item{
-		Message: storage.Message{
-			ID: fromID(r.ID), Type: r.Type, Version: int32(r.Version), Source: s.settings.Service,
-			Topic: r.Topic, Key: r.Key, Payload: r.Payload, ContentType: r.ContentType,
-			CausationID: fromID(r.CausationID), CreatedAt: fromTime(r.CreatedAt),
-		},
-		Position: storage.Position{Shard: int32(r.Shard), Seq: r.Seq, Event: fromID(r.ID)},
+		ID: fromID(r.ID), Type: r.Type, Version: int32(r.Version), Source: s.settings.Service,
+		Topic: r.Topic, Key: r.Key, Payload: r.Payload, ContentType: r.ContentType,
+		CausationID: fromID(r.CausationID), CreatedAt: fromTime(r.CreatedAt),
+		Shard: int32(r.Shard), Seq: r.Seq, Event: fromID(r.ID),
 		Attempts: int32(r.Attempts), Interrupted: fromBool(r.Interrupted),
 		NotDue: fromBool(r.NotDue), Omitted: int(r.Size) - len(r.Payload),
 	}

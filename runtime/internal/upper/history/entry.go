@@ -93,8 +93,8 @@ func (s *search) eventEntry(m *outbox.Message) *Entry {
 	}
 	return s.entry(Entry{
 		Kind: "event", ID: m.ID, Type: m.TypeName(), At: m.CreatedAt.UTC(), Cause: m.CausationID,
-		Trace:    logs.TraceID(m.Headers[storage.HeaderTraceparent]),
-		Progress: Progress{State: received}, HasKey: m.Key == s.key, Headers: headers,
+		Trace: logs.TraceID(m.Headers[storage.HeaderTraceparent]),
+		State: received, HasKey: m.Key == s.key, Headers: headers,
 	})
 }
 
@@ -169,10 +169,8 @@ func (s *search) addJob(j jobs.Status, t *jobs.Type) *Entry {
 		Kind: "job", ID: j.ID, Type: j.Type, At: j.CreatedAt.UTC(), Cause: j.Cause,
 		Trace: logs.TraceID(j.Traceparent), HasKey: j.Key == s.key,
 		series: series{tableJobs, j.Key}, seq: j.Seq, Headers: s.propagated.Among(j.Headers),
-		Progress: Progress{
-			State: operation.JobState(j, s.Now), Attempts: j.Attempts,
-			Error: scrub.Shown(j.Error, operation.ArgsOf(t), s.Reveal),
-		},
+		State: operation.JobState(j, s.Now), Attempts: j.Attempts,
+		Error: scrub.Shown(j.Error, operation.ArgsOf(t), s.Reveal),
 	}
 	if j.State.Unfinished() {
 		e.awaits = "queue " + j.Queue

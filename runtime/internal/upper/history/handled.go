@@ -66,7 +66,7 @@ func (s *search) takeHandled(ctx context.Context, id outbox.ID, keyField string)
 	}
 	e := s.entry(Entry{
 		Kind: "event", ID: id, Type: strings.Join(types, " or "), At: s.firstEffect(id, enqueued),
-		Progress: Progress{State: received}, depth: -1, isInboxOnly: true,
+		State: received, depth: -1, isInboxOnly: true,
 	})
 	s.take(e)
 	return e

@@ -74,7 +74,7 @@ type deployment struct {
 }
 
 func (d *deployment) database(name string) *database {
-	db, _ := d.LoadOrStore(name, &database{fake: fake{name: name}})
+	db, _ := d.LoadOrStore(name, &database{name: name})
 	return db.(*database)
 }
 
@@ -99,7 +99,7 @@ func (d *deployment) start(list string, consumers ...string) release {
 			db, handlers := d.database(l.Name), binding.Set{Service: "s"}
 			for _, name := range consumers {
 				handlers.Consumers = append(handlers.Consumers, binding.Consumer{
-					Entry: binding.Entry{Name: name}, Inbox: member{name: name, db: db},
+					Name: name, Inbox: member{name: name, db: db},
 				})
 			}
 			return stores.Opened{Store: db, Handlers: handlers}, nil

@@ -144,7 +144,7 @@ func messagesWhere(
 				continue
 			}
 			rows = append(rows, Row{
-				Position: storage.Position{Seq: m.Number, Event: m.ID}, Revision: int64(m.Replays),
+				Seq: m.Number, Event: m.ID, Revision: int64(m.Replays),
 				key: keyOf(&m),
 			})
 		}
@@ -231,7 +231,7 @@ func jobsIn(state jobs.State, eligible func(jobs.Status, Selection) bool) select
 			if err != nil {
 				return nil, err
 			}
-			row := Row{Position: storage.Position{Seq: j.Seq, Event: j.ID}}
+			row := Row{Seq: j.Seq, Event: j.ID}
 			if dead(j, s) {
 				row.Revision = j.At.UnixMicro()
 			}

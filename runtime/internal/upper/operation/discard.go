@@ -80,9 +80,7 @@ func reservedAmong(
 func addKeys(ctx context.Context, o storage.Operator, rows []Row) (added []messageKey, _ error) {
 	for batch := range slices.Chunk(rows, BatchSize) {
 		events, keys := map[int64]messageKey{}, map[messageKey]messageKey{}
-		s := Selection{
-			Filter: storage.Filter{IDs: column(batch, id)}, MessageState: inboxstore.StateAny,
-		}
+		s := Selection{IDs: column(batch, id), MessageState: inboxstore.StateAny}
 		_, err := messagesWhere(ctx, o, s, func(m inboxstore.DeadMessage) bool {
 			event := messageKey{consumer: m.Consumer, event: m.ID}
 			events[m.Number], keys[event] = event, cmp.Or(keys[event], keyOf(&m))

@@ -33,7 +33,7 @@ func ArgsOf(t *jobs.Type) scrub.Source {
 		return scrub.Source{}
 	}
 	return scrub.Source{
-		Schema: scrub.Schema{Value: t.Args, Public: t.PublicArgs}, PersonalResult: t.Result != nil,
+		Value: t.Args, Public: t.PublicArgs, PersonalResult: t.Result != nil,
 	}
 }
 

@@ -127,7 +127,7 @@ func withOtherVersions(ctx context.Context, o storage.Operator, rows []Row) ([]i
 		selected[row.Seq] = true
 	}
 	events, versions := map[messageKey]bool{}, map[messageKey][]int64{}
-	s := Selection{Filter: storage.Filter{IDs: column(rows, id)}, MessageState: inboxstore.StateAny}
+	s := Selection{IDs: column(rows, id), MessageState: inboxstore.StateAny}
 	_, err := messagesWhere(ctx, o, s, func(m inboxstore.DeadMessage) bool {
 		event := messageKey{consumer: m.Consumer, event: m.ID}
 		if selected[m.Number] {

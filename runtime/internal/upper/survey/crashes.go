@@ -19,8 +19,9 @@ import (
 const maxSuspects = 5
 
 func (c *Consumer) readSuspects(ctx context.Context, store inboxstore.Operator) error {
-	f := inboxstore.Filter{Consumer: c.Name, State: inboxstore.StateWaiting}
-	f.Error = inbox.ErrInterrupted.Error()
+	f := inboxstore.Filter{
+		Consumer: c.Name, State: inboxstore.StateWaiting, Error: inbox.ErrInterrupted.Error(),
+	}
 	r, err := store.ListDeadMessages(ctx,
 		inboxstore.ListDeadMessagesParams{Filter: f, Limit: maxSuspects})
 	c.suspects = r.Messages

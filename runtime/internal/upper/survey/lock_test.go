@@ -61,7 +61,7 @@ func TestPauseIsNotTakenForALock(t *testing.T) {
 
 func TestLockedDatabaseGetsNoAdviceToStartProcesses(t *testing.T) {
 	s := &Survey{
-		Lock: "locked", Topics: []Topic{{NoRelay: true, Totals: Totals{Pending: 1}}},
+		Lock: "locked", Topics: []Topic{{NoRelay: true, Pending: 1}},
 		Consumers: []Consumer{{Name: "billing", Seen: Presence{Known: true}}},
 	}
 	got := s.Problems()

@@ -17,7 +17,7 @@ func TestUnpublishedTopicAsksForARelayOnlyIfNoneHasStarted(t *testing.T) {
 		"another role":           {Process{Roles: []string{"consume"}}, "relay"},
 	} {
 		s := Survey{
-			Topics:    []Topic{{Name: "orders", Totals: Totals{Pending: 1}, NoRelay: true}},
+			Topics:    []Topic{{Name: "orders", Pending: 1, NoRelay: true}},
 			Processes: []Process{c.process},
 		}
 		if got := s.Problems(); len(got) != 1 || got[0].Command != c.want {

@@ -35,10 +35,7 @@ func TestTheLargestValuesDoNotOverflow(t *testing.T) {
 
 // item is one of shard 0.
 func item(seq int64, key, topic string) storage.Item {
-	return storage.Item{
-		Message:  storage.Message{Type: "x", Version: 1, Topic: topic, Key: key},
-		Position: storage.Position{Seq: seq},
-	}
+	return storage.Item{Type: "x", Version: 1, Topic: topic, Key: key, Seq: seq}
 }
 
 // offered returns a ledger of one shard that has read items.
@@ -217,7 +214,7 @@ func TestFifoThatNeverRunsEmptyStaysSmall(t *testing.T) {
 	s, topic := newShard(storage.Ownership{}), &topic{}
 	newLane := func(seq int64) *lane {
 		l := &lane{shard: s}
-		l.queue = []*Event{{Item: &storage.Item{Position: storage.Position{Seq: seq}}, lane: l}}
+		l.queue = []*Event{{Item: &storage.Item{Seq: seq}, lane: l}}
 		s.flight[seq] = l.queue[0]
 		return l
 	}
@@ -252,8 +249,8 @@ func TestOneBusyShardAmongManyIsReadInBatchesThatFitItsBytes(t *testing.T) {
 	rows := make([]storage.Item, p.Reads[0].Limit)
 	for i := range rows {
 		rows[i] = storage.Item{
-			Position: storage.Position{Seq: int64(i + 1)},
-			Message:  storage.Message{Payload: make([]byte, payload)},
+			Seq:     int64(i + 1),
+			Payload: make([]byte, payload),
 		}
 	}
 	l.Accept(p, storage.ReadResult{Items: rows}, nil) // shard 0 has more, and nobody else has any

@@ -40,13 +40,11 @@ func (m *model) insert(xid uint64) {
 	}
 	topic := []string{"even", "odd"}[m.seq%2] // a key may have events of several
 	m.rows = append(m.rows, &modelRow{
-		Item: storage.Item{
-			Message:  storage.Message{Type: "x", Version: 1, Key: key, Topic: topic},
-			Position: storage.Position{Shard: shard, Seq: m.seq},
-			Policy: storage.Policy{
-				Strict: key == strictKey, Unordered: key == unorderedKey,
-				MaxAttempts: int32(m.seq % 3), // 0 leaves it to the relay
-			},
+		Type: "x", Version: 1, Key: key, Topic: topic,
+		Shard: shard, Seq: m.seq,
+		Policy: storage.Policy{
+			Strict: key == strictKey, Unordered: key == unorderedKey,
+			MaxAttempts: int32(m.seq % 3), // 0 leaves it to the relay
 		}, xid: xid, issued: m.now,
 	})
 }

@@ -26,7 +26,7 @@ func TestEveryShardHasItsTurn(t *testing.T) {
 		for n := range 40 * (shards + sizing.MaxHalvings) {
 			p := Plan{Bytes: 1 << 20}
 			for i := range shards {
-				p.shards = append(p.shards, &shard{Ownership: storage.Ownership{Shard: int32(i)}})
+				p.shards = append(p.shards, &shard{Shard: int32(i)})
 				p.Reads = append(p.Reads, storage.ShardRead{Shard: int32(i), Limit: limit})
 				p.Due = append(p.Due, storage.ShardRead{Shard: int32(i), Limit: idleLimit})
 			}

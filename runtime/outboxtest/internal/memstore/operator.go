@@ -190,7 +190,7 @@ func (s *Store) ReplayDeadLetters(
 		s.seq++
 		at := storage.Position{Shard: d.Shard, Seq: s.seq, Event: d.ID}
 		s.insert(&memRow{
-			Item:    storage.Item{Message: d.Message, Position: at, Policy: d.policy},
+			Message: d.Message, Position: at, Policy: d.policy,
 			replays: d.Replays + 1, origin: d.Seq,
 		})
 	}

@@ -55,10 +55,7 @@ func (tx *Tx) Enqueue(
 			return nil, err
 		}
 		m.Source = "outboxtest"
-		row := &memRow{Item: storage.Item{
-			Message:  m,
-			Position: storage.Position{Shard: r.Shard, Seq: s.seq, Event: r.ID},
-		}}
+		row := &memRow{Message: m, Shard: r.Shard, Seq: s.seq, Event: r.ID}
 		if row.Policy, err = storage.ParsePolicy(r.Policy); err != nil {
 			return nil, err
 		}
