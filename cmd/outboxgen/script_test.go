@@ -60,7 +60,7 @@ func prepare(env *testscript.Env) error {
 	}
 	goMod := filepath.Join(env.WorkDir, "go.mod")
 	if _, err := os.Stat(goMod); err != nil {
-		return os.WriteFile(goMod, []byte("module github.com/acme/orders\n\ngo 1.25.0\n"), 0o600)
+		return os.WriteFile(goMod, []byte("module github.com/acme/orders\n\ngo 1.27.0\n"), 0o600)
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ func TestParseReadsModuleAndTools(t *testing.T) {
 		tools              []string
 	}{
 		{"empty", "", "", nil},
-		{"one line each", "module example.com/a\n\ngo 1.25.0\n\ntool example.com/t/cmd/t\n",
+		{"one line each", "module example.com/a\n\ngo 1.27.0\n\ntool example.com/t/cmd/t\n",
 			"example.com/a", []string{"example.com/t/cmd/t"}},
 		{"blocks", "module (\n\texample.com/a\n)\ntool (\n\tx.test/b // why\n\tx.test/c\n)\n",
 			"example.com/a", []string{"x.test/b", "x.test/c"}},
