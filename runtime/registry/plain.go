@@ -186,8 +186,10 @@ func declaresJSON(m *outbox.Message) bool {
 // newPlainReader returns a reader whose JSON suits each of several events that have one record.
 func newPlainReader(ctx context.Context, events []*plainEvent) (_ *reader, err error) {
 	first := events[0]
-	r := resolution{records: []*convert.Record{first.record}}
-	r.reader = &reader{Schema: first.schema, packings: map[string][]*convert.Packing{}}
+	r := resolution{
+		records: []*convert.Record{first.record},
+		reader:  &reader{Schema: first.schema, packings: map[string][]*convert.Packing{}},
+	}
 	for _, e := range events {
 		if e.err != nil || e.record.Name != first.record.Name {
 			return nil, cmp.Or(e.err, errors.New("its body can be one of several records"))

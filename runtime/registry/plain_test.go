@@ -32,9 +32,9 @@ func plainType(t *testing.T, definition string) outbox.PayloadType {
 		Removed:       map[string]int32{"R.gone": 9, "R.renamed": 4, "R.K.Y": 5},
 	})
 	check(t, err)
-	return outbox.PayloadType{EventType: outbox.EventType{
+	return outbox.PayloadType{
 		Name: "r", Version: 1, Topic: "plain", Schema: plainSchema, Shape: string(text),
-	}}
+	}
 }
 
 func newPlain(t *testing.T) *Codec {

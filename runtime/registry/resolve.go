@@ -29,9 +29,13 @@ type expected struct {
 
 // resolve returns a reader that decodes a writer's messages to the JSON that their events declare.
 func (c *Codec) resolve(ctx context.Context, key readerKey, written *registered) (*reader, error) {
-	r := resolution{codec: c, key: key, written: written, records: convert.Records(written.Schema)}
-	r.reader = &reader{Schema: written.Schema, aliases: map[string]string{},
-		formerNames: map[string][]string{}, packings: map[string][]*convert.Packing{}}
+	r := resolution{
+		codec: c, key: key, written: written, records: convert.Records(written.Schema),
+		reader: &reader{
+			Schema: written.Schema, aliases: map[string]string{},
+			formerNames: map[string][]string{}, packings: map[string][]*convert.Packing{},
+		},
+	}
 	for i, e := range c.events {
 		if !key.covers(i, e) {
 			continue

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker/codecs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -115,9 +114,7 @@ func (t *Transport) topics(topology transport.Topology) (all []topicConfig) {
 	limits := recordLimitsOf(topology.Types, false) // even with Poll, which precedes the switch
 	add := func(name string, partitions int) {
 		all = append(all, topicConfig{
-			Topic: wired.Topic{
-				Name: name, Partitions: partitions, Replicas: t.config.Replicas,
-			},
+			Name: name, Partitions: partitions, Replicas: t.config.Replicas,
 			messageBytes: limits.required(name),
 		})
 	}

@@ -42,10 +42,11 @@ type outgoing struct {
 
 func encode(m *outbox.Message) (*outgoing, error) {
 	routingKey := cmp.Or(m.Wire.Type, m.Type)
-	o := &outgoing{exchange: m.Topic, routingKey: routingKey, Publishing: amqp.Publishing{
+	o := &outgoing{
+		exchange: m.Topic, routingKey: routingKey,
 		DeliveryMode: amqp.Persistent, MessageId: cloudevents.MessageID(m), Timestamp: m.CreatedAt,
 		Headers: make(amqp.Table, len(m.Headers)+8),
-	}}
+	}
 	if len(o.MessageId) > maxName {
 		o.MessageId = fmt.Sprintf("%x", sha256.Sum256([]byte(o.MessageId)))
 	}
