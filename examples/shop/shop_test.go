@@ -162,11 +162,11 @@ func TestRepeatedRequestIsReplayed(t *testing.T) {
 func TestClientThatLosesAResponseOrdersOnce(t *testing.T) {
 	db := openDatabase(t)
 	store := events.NewStore(db)
-	server := httptest.NewServer(events.NewHandler(store, api{store}, accountOf))
-	defer server.Close()
+	server := httptest.NewTestServer(t, events.NewHandler(store, api{store}, accountOf))
+	lossy := idempotencytest.LoseResponses(server.Client().Transport, 1)
 
 	client := events.NewClient(server.URL)
-	client.HTTP = &http.Client{Transport: idempotencytest.LoseResponses(nil, 1)}
+	client.HTTP = &http.Client{Transport: lossy}
 	request := events.OrderCreateRequest{Article: "mug", Quantity: 2}
 	_, err := client.OrderCreate(t.Context(), request)
 

@@ -16,10 +16,9 @@ func TestRequestAfterATimeoutUsesANewConnection(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var handler silenthttp.Handler
-			server := httptest.NewUnstartedServer(&handler)
+			server := httptest.NewTestServer(t, &handler)
 			server.EnableHTTP2 = usesHTTP2
 			server.StartTLS()
-			defer server.Close()
 
 			base := server.Client().Transport.(*http.Transport)
 			base.MaxIdleConnsPerHost = 100

@@ -34,8 +34,8 @@ type balancer struct {
 
 func newBalancer(t *testing.T, receivers ...*Receiver) *balancer {
 	b := &balancer{receivers: receivers}
-	b.Server = httptest.NewServer(b)
-	t.Cleanup(b.Close)
+	b.Server = httptest.NewTestServer(t, b)
+	b.Start()
 	return b
 }
 

@@ -61,8 +61,8 @@ func publisherTo(t *testing.T, url string) *Publisher {
 }
 
 func serve(t *testing.T, h http.HandlerFunc) string {
-	s := httptest.NewServer(h)
-	t.Cleanup(s.Close)
+	s := httptest.NewTestServer(t, h)
+	s.Start()
 	return s.URL
 }
 
