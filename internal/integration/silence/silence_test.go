@@ -5,7 +5,8 @@
 //
 // Each driver and transport has a row, and each database driver also has one with a slow link. CI
 // only waits for the work, because its machine may be busy. On an idle machine, add -limit 1m to
-// check the promise that work resumes within a minute.
+// check the promise that work resumes within a minute. Package simulate checks that promise for
+// Kafka on every run.
 package silence_test
 
 import (
@@ -72,16 +73,12 @@ func TestWorkResumesWhenAServerGoesSilent(t *testing.T) {
 		running.Go(func() {
 			defer started() // also if the row is not selected, or fails to start
 			t.Run(r.name, func(t *testing.T) {
-				eventually.Unstalled(t, nil, func() error {
-					w := r.open(t)
-					defer w.stopWork()
-					w.start()
+				w := r.start(t)
 
-					// Starting the other rows' servers would take the processors from this row.
-					started()
-					starting.Wait()
-					return r.story(w)
-				})
+				// Starting the other rows' servers would take the processors from this row.
+				started()
+				starting.Wait()
+				r.run(w)
 			})
 		})
 	}
@@ -93,6 +90,31 @@ type row struct {
 	story func(*world) error
 }
 
+// start returns a new world whose service is running.
+func (r row) start(t *testing.T) *world {
+	w := r.open(t)
+	// This clean-up must be the last to be registered, so that it runs before the pools are closed.
+	defer t.Cleanup(w.stopWork)
+	w.start()
+	return w
+}
+
+// run runs the story in a world that has started. The servers of all rows can take minutes to
+// start, which must not count against the time that eventually.Unstalled allows.
+func (r row) run(first *world) {
+	unused := first
+	eventually.Unstalled(first.T, nil, func() error {
+		w := unused
+		if w == nil {
+			w = r.start(first.T)
+		}
+		unused = nil
+
+		defer w.stopWork()
+		return r.story(w)
+	})
+}
+
 func rows() (all []row) {
 	add := func(name string, open func(*testing.T) *world) {
 		all = append(all,
@@ -100,9 +122,9 @@ func rows() (all []row) {
 			row{name + "/idle", open, func(w *world) error { return w.story(false) }})
 	}
 	for name, open := range drivers {
-		openWorld := func(t *testing.T) *world { return withSilentDatabase(t, open(t)) }
-		add(name, openWorld)
-		all = append(all, row{name + "/slow", openWorld, (*world).slowLinkStory})
+		add(name, func(t *testing.T) *world { return withSilentDatabase(t, open(t)) })
+		openSlow := func(t *testing.T) *world { return withSlowDatabase(t, open(t)) }
+		all = append(all, row{name + "/slow", openSlow, (*world).slowLinkStory})
 	}
 	for name, open := range transports {
 		add(name, func(t *testing.T) *world { return withSilentBroker(t, open(t)) })

@@ -7,11 +7,22 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"testing"
+
+	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 )
 
 // A large value takes 20 s on the slow link, which is twice the time for which a session may wait
 // for its client.
 const slowRate, largeSize = 200_000, 4_000_000
+
+// withSlowDatabase returns a world whose jobs have time for a transfer that a busy machine makes
+// several times slower. A session may still wait only 10 s for its client.
+func withSlowDatabase(t *testing.T, d database) *world {
+	w := withSilentDatabase(t, d)
+	w.jobs.Lease, w.jobs.Timeout = eventually.Patience, eventually.Patience
+	return w
+}
 
 // slowLinkStory checks that a link which is only slow is not taken for a silent one.
 func (w *world) slowLinkStory() error {

@@ -50,6 +50,7 @@ type world struct {
 	silent   network            // that of the database or of the broker
 	// maxAttempts has no attempt to spare. Work that uses one too many never has its effect.
 	maxAttempts int
+	jobs        jobs.Config
 
 	producer, endpoint application // the producer does not use the network
 	roles              []*servicetest.Task
@@ -89,7 +90,7 @@ func newWorld(t *testing.T, d database, b broker, silent network, maxAttempts in
 	w := &world{
 		T: t, database: d, broker: b, silent: silent, maxAttempts: maxAttempts,
 		held: newItem(0), entered: make(chan struct{}), released: make(chan struct{}),
-		large: newItem(1),
+		large: newItem(1), jobs: jobs.Config{Lease: *lease, MaxAttempts: 1},
 	}
 	w.health.Grace = defaultLease / 2 // the default is longer than the silence may last
 
@@ -123,7 +124,7 @@ func (w *world) start() {
 			Store: a.store, Handlers: a.handlers, Transport: w.broker.open(w.T),
 			Roles: []string{role}, Logger: w.logger(role), Health: &w.health,
 			Relay: outbox.Config{Lease: *lease, MaxAttempts: w.maxAttempts},
-			Jobs:  jobs.Config{Lease: *lease, MaxAttempts: 1},
+			Jobs:  w.jobs,
 		})
 		must(w.T, err)
 		w.roles = append(w.roles, servicetest.Launch(w, s.Run))
