@@ -13,7 +13,7 @@ func TestJobThatKillsItsProcessesIsNamed(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			p := plan{
-				settings: settings{Stores: 1, Replicas: 2},
+				Stores: 1, Replicas: 2,
 				jobs: &jobSettings{
 					Workers: 8, Attempts: 20, Backoff: time.Second, TTL: time.Hour,
 				},

@@ -65,7 +65,7 @@ func (w *jobWorld) newJob(s step, parent *job) (*job, []jobs.Option) {
 
 // describe returns the job that a step asks for, and the option for its due time.
 func (w *jobWorld) describe(s step) (*job, jobs.Option) {
-	j := &job{task: task{Kind: s.Kind, By: s.Key}, with: s.With, fault: s.Fault}
+	j := &job{Kind: s.Kind, By: s.Key, with: s.With, fault: s.Fault}
 	at := time.Now().Add(w.scaled(s.For))
 	j.due = latest(at, time.Now())
 	if s.For > 0 {

@@ -44,7 +44,7 @@ func newJobWorld(base *world, s jobSettings) *jobWorld {
 	return &jobWorld{
 		world: base, jobSettings: s, apps: make([]*app, base.Replicas), pauses: map[string]pause{},
 		starts: map[string][]time.Time{}, full: map[string]time.Time{},
-		timetable: timetable{began: time.Now(), ticks: map[int64]tickState{}},
+		began: time.Now(), ticks: map[int64]tickState{},
 	}
 }
 

@@ -122,7 +122,7 @@ func TestDeadLettersAreCopiedTogetherUnlessTheyMustBeMerged(t *testing.T) {
 				"VALUES (?, 0, ?, 'raw', 1, 'things', 'a', '', 'raw', 'strict', ?)",
 				seq, id[:], 1000+seq)
 			p.DeadLetters = append(p.DeadLetters, storage.DeadLetterMove{
-				Position: storage.Position{Seq: seq, Event: id},
+				Seq: seq, Event: id,
 				Attempts: int32(seq), Error: fmt.Sprint("größe '?' ", seq),
 			})
 		}

@@ -17,7 +17,6 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/metric"
 	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
@@ -95,7 +94,7 @@ func (s *suite[Tx]) testOddMessages() {
 		m.Headers = map[string]string{"a": "b"}
 		change(m)
 		expect(s.T, consumer(s.store, parking, s.refuse), m, inbox.OutcomeParked)
-		found := s.dead(inboxstore.Filter{Filter: storage.Filter{Key: m.Key}})
+		found := s.dead(inboxstore.Filter{Key: m.Key})
 		equal(s.T, name+": found by key", len(found) == 1 && found[0].Key == m.Key, true)
 		s.replay(m)
 		var got outbox.Message

@@ -37,7 +37,7 @@ func (sqliteAPI) LineLabel(
 
 func newAPI(t *testing.T, opts ...idempotency.Option) (http.Handler, *sql.DB) {
 	_, db := createSQLite(t)
-	api := sqliteAPI{hooks: hooks{reached: func(string) {}}}
+	api := sqliteAPI{reached: func(string) {}}
 	return events.NewHandler(events.NewStore(db), api, account, opts...), db
 }
 

@@ -67,7 +67,7 @@ func (w *world) announcements(store service.Store) int {
 // withMailer adds a consumer.
 func (w *world) withMailer(c *service.Config) {
 	add := func(set *binding.Set, store service.Store, name string) {
-		mailer := binding.Consumer{Entry: binding.Entry{Name: "mailer", Handled: true}}
+		mailer := binding.Consumer{Name: "mailer", Handled: true}
 		config, h := set.Consumers[0].Inbox.Config(), w.handlersOf(name)
 		routes := map[string]inbox.Route[*sql.Tx]{
 			"charge.created@1": func(ctx context.Context, _ *sql.Tx, m *outbox.Message) error {

@@ -122,7 +122,7 @@ func (c *cluster) sweeper(config outboxkafka.SweeperConfig) func(context.Context
 func (c *cluster) service(over transport.Transport, role string) func(context.Context) error {
 	handlers := events.Handlers{Elsewhere: []string{"Witness"}}.Bind(c.store)
 	handlers.Endpoints = &binding.Endpoints{
-		Entry:   binding.Entry{Field: "API", Handled: true},
+		Field: "API", Handled: true,
 		Handler: func(*slog.Logger, metrics.Observer) http.Handler { return http.NewServeMux() },
 	}
 	return func(ctx context.Context) error {

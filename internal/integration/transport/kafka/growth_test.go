@@ -37,7 +37,7 @@ func newGrowing(t *testing.T) *growing {
 	check(t, err)
 	t.Cleanup(cluster.Close)
 	return &growing{
-		world: world{addresses: cluster.ListenAddrs()}, cluster: cluster,
+		addresses: cluster.ListenAddrs(), cluster: cluster,
 		dialer: kgo.Dialer(network.DialContext),
 	}
 }

@@ -178,7 +178,7 @@ func TestEveryCapturedTopicMustAcceptTheLargestRecord(t *testing.T) {
 	w.create(t, "small", map[string]string{"min.insync.replicas": "2"})
 	captured := func(topic string, maxBytes int) outbox.PayloadType {
 		return outbox.PayloadType{
-			EventType: outbox.EventType{Topic: topic, MaxBytes: maxBytes, Captured: true},
+			Topic: topic, MaxBytes: maxBytes, Captured: true,
 		}
 	}
 	s := transporttest.New(t, fromEnv(), "large")
@@ -222,7 +222,7 @@ func TestTopicIsNotCreatedTooSmallUnlessAllowed(t *testing.T) {
 			[]kgo.Opt{kgo.SeedBrokers(server.Addresses()...)},
 			outboxkafka.TransportConfig{AllowSmallTopics: allow}), "large")
 		s.Topology.HeartbeatTopic, s.Topology.Types = "beats", []outbox.PayloadType{
-			{EventType: outbox.EventType{Topic: "large", MaxBytes: 5 << 20, Captured: true}},
+			{Topic: "large", MaxBytes: 5 << 20, Captured: true},
 		}
 		return s
 	}

@@ -21,7 +21,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxwebhook "github.com/outboxgen/outboxgen/runtime/publish/webhook"
-	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 const chargeBody = `{"id":"evt_1","type":"charge.succeeded","data":{"object":{"ref":"a"}}}`
@@ -118,7 +117,7 @@ func TestSignatureDeterminesTheTopic(t *testing.T) {
 			"payments": verifier(outboxwebhook.Stripe("s")),
 			"github":   verifier(outboxwebhook.GitHub("g")),
 		},
-		Config: subscribe.Config{Logger: slog.New(slog.DiscardHandler)},
+		Logger: slog.New(slog.DiscardHandler),
 	}
 	receiver, err := outboxwebhook.NewReceiver(config, consumer)
 	if err != nil {
