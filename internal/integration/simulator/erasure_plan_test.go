@@ -18,10 +18,12 @@ var erasureFeatures = map[string]int{
 var people = []string{"ann", "bob"}
 
 func (c chooser) erasurePlan() plan {
-	p := plan{erasure: true,
-		Local: c.has["local"], Independent: c.has["local"] && c.has["independent"],
+	p := plan{
+		erasure: true,
+		Local:   c.has["local"], Independent: c.has["local"] && c.has["independent"],
 		Replicas: 1 + option(c, "replicas", 1), Stores: 1 + option(c, "stores", 1),
-		MaxRetryDelay: 10 * time.Second}
+		MaxRetryDelay: 10 * time.Second,
+	}
 	add := func(s step) {
 		s.N, s.Then = c.IntN(2), pick(c, 0, 0, time.Second, 6*time.Second)
 		p.steps = append(p.steps, s)

@@ -31,8 +31,11 @@ func randomEvent(r *rand.Rand) handWritten {
 		}
 		return valid[r.IntN(len(valid))]
 	}
-	e := handWritten{eventType: events.ThingHappenedV1{}.EventType(),
-		Entity: pick([]string{"k", strings.Repeat("é", 512)}, strings.Repeat("é", 512)+"x", "\x00")}
+	longest := strings.Repeat("é", 512)
+	e := handWritten{
+		eventType: events.ThingHappenedV1{}.EventType(),
+		Entity:    pick([]string{"k", longest}, longest+"x", "\x00"),
+	}
 	e.eventType.Topic = pick([]string{"things", " "}, "")
 	e.eventType.Version = []int{1, 1, 1, 2, math.MaxInt32, 0, -1}[r.IntN(7)]
 	e.eventType.Name = pick([]string{"a", "z9._", "thing.happened", strings.Repeat("x", 100)},
