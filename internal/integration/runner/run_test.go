@@ -23,12 +23,7 @@ var samples = map[string]string{
 }
 
 func TestEveryBinaryRunsAndEachKindOfFailureIsReported(t *testing.T) {
-	t.Chdir(t.TempDir())
-	t.Setenv("GOWORK", "off")
-	write(t, "go.mod", "module "+strings.TrimSuffix(root, "/")+"\n\ngo 1.27\n")
-	for dir, tests := range samples {
-		write(t, dir+"/x_test.go", `package x; import ("os"; "testing"); `+tests)
-	}
+	enterModule(t, samples)
 
 	p := part{suites: []suite{{packages: "...", skip: "Skipped"}}}
 	binaries, err := planBinaries(t.Context(), p, options{})
@@ -56,6 +51,21 @@ func TestEveryBinaryRunsAndEachKindOfFailureIsReported(t *testing.T) {
 			t.Errorf("%s should %s, but the error is: %v", dir, result, failure)
 		}
 	}
+}
+
+// enterModule changes to a new module, which has a package with the given tests in each directory.
+func enterModule(t *testing.T, packages map[string]string) {
+	t.Chdir(t.TempDir())
+	t.Setenv("GOWORK", "off")
+	write(t, "go.mod", "module "+strings.TrimSuffix(root, "/")+"\n\ngo 1.27\n")
+	for dir, tests := range packages {
+		write(t, dir+"/x_test.go", `package x; import ("os"; "testing"); `+tests)
+	}
+}
+
+func writeScript(t *testing.T, name, commands string) {
+	write(t, name, "#!/bin/sh\n"+commands+"\n")
+	must(t, os.Chmod(name, 0o700))
 }
 
 func write(t *testing.T, name, text string) {
