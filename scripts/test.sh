@@ -9,6 +9,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 [ $# -gt 0 ] || { echo "test.sh: name a part" >&2; exit 2; }
 
+PATH=$(go env GOROOT)/bin:$PATH # as under go test, in case go has switched to a newer toolchain
 export GORACE=${GORACE:-atexit_sleep_ms=0}
 
 # testcontainers does not read Docker's contexts, which Colima and others use.

@@ -16,7 +16,7 @@ permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.event_name }}-${{ github.ref }}
+  group: ci-${{ github.event_name }}-${{ github.event_name == 'push' && github.sha || github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
@@ -36,17 +36,18 @@ jobs:
           persist-credentials: false
       # The checkout belongs to the runner's user, and some tests ignore git's global settings.
       - run: git config --system --add safe.directory '*'
-      - uses: mamba-org/setup-micromamba@v2 # for .ci/install and scripts/testdeps.sh
+      - uses: mamba-org/setup-micromamba@v3 # for .ci/install and scripts/testdeps.sh
         with:
           init-shell: none
-      - uses: actions/cache@v4
+      # All jobs use one cache, because one for each would exceed the repository's quota.
+      - uses: actions/cache@v5
         with:
           path: |
             ~/.cache/go-build
             ~/.cache/staticcheck
             /go/pkg/mod
-          key: go-${{ env.ARGUMENTS }}-${{ hashFiles('**/go.sum') }}
-          restore-keys: go-${{ env.ARGUMENTS }}-
+          key: go-${{ hashFiles('**/go.sum') }}
+          restore-keys: go-
       - run: xargs .ci/run <<<"$ARGUMENTS"
         shell: bash
 

@@ -31,7 +31,11 @@ func main() {
 	flag.Parse()
 
 	if *list != "" {
-		fmt.Println(strings.Join(namesOf(groups[*list]), " "))
+		parts, isKnown := groups[*list]
+		if !isKnown {
+			log.Fatalf("there is no group %q; want release or versions", *list)
+		}
+		fmt.Println(strings.Join(namesOf(parts), " "))
 		return
 	}
 
@@ -40,7 +44,8 @@ func main() {
 		log.Fatal(err)
 	}
 
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(),
+		os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	err = runPart(ctx, p, options{strings.Fields(*packages), *race, flag.Args()[1:]})
 	stop()
 	if err != nil {

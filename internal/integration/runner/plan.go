@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"go/build"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -82,7 +81,7 @@ func planBinaries(ctx context.Context, p part, o options) ([]*binary, error) {
 			race := o.race || s.race == always || s.race == atFullSize && tier.Full()
 			binaries = append(binaries, &binary{
 				pkg:   pkg,
-				race:  race && build.Default.CgoEnabled, // the detector needs cgo
+				race:  race,
 				flags: slices.Concat(s.flags(), o.flags),
 			})
 		}

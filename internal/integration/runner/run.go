@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -21,6 +22,9 @@ const waitingBinaries = 3
 
 // commonFlags come before each binary's own, which can override them.
 var commonFlags = []string{"-test.v=test2json", "-test.paniconexit0", "-test.timeout=40m"}
+
+// hangLimit ends a binary that hangs outside its tests, where its own timeout does not apply.
+const hangLimit = time.Hour
 
 // runAll runs the binaries in two lanes, and writes their events to out. One lane runs a computing
 // binary for each processor. The binaries that mostly wait run beside those in a lane of their own,
@@ -78,7 +82,15 @@ func (b *binary) convert(ctx context.Context, converter string, r *results) erro
 // run does what go test does: it runs the binary in its package's directory, and then writes a line
 // with the result. That line also reports a binary that has crashed.
 func (b *binary) run(ctx context.Context, output io.Writer) error {
+	ctx, cancel := context.WithTimeout(ctx, hangLimit)
+	defer cancel()
 	cmd := exec.CommandContext(ctx, b.path, slices.Concat(commonFlags, b.flags)...)
+	cmd.Cancel = func() error {
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			return cmd.Process.Signal(syscall.SIGQUIT) // prints the goroutines
+		}
+		return cmd.Process.Kill()
+	}
 	cmd.Dir = b.pkg.Dir
 	// With CI set, a test fails if its server does not start, where it would otherwise be skipped.
 	cmd.Env = append(cmd.Environ(), "CI=true")
@@ -94,6 +106,7 @@ func (b *binary) run(ctx context.Context, output io.Writer) error {
 
 	result := "ok  "
 	if err != nil {
+		fmt.Fprintln(output, err)
 		result = "\x16FAIL" // the converter trusts only the lines that begin with this mark
 	}
 	fmt.Fprintf(output, "%s\t%s\t%.3fs\n", result, b.pkg.ImportPath, b.elapsed.Seconds())
