@@ -1,7 +1,6 @@
 package main
 
 import (
-	"go/build"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,11 +16,6 @@ func TestRaceDetectorIsBuiltIntoThePackagesThatAskForIt(t *testing.T) {
 		{packages: "full", race: atFullSize},
 		{packages: "always", race: always},
 	}}
-
-	// Nothing is compiled here, so the result need not depend on whether this machine has cgo.
-	hasCgo := build.Default.CgoEnabled
-	t.Cleanup(func() { build.Default.CgoEnabled = hasCgo })
-	build.Default.CgoEnabled = true
 
 	for _, c := range []struct {
 		name, size string
