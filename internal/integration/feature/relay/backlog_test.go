@@ -43,6 +43,7 @@ type watched struct {
 	mu    sync.Mutex
 	sizes map[storage.Position]int64
 	last  storage.ReadParams
+	fresh []storage.Position // the events that only the last read has returned
 }
 
 func watch(store *events.Store) *watched {
@@ -53,14 +54,35 @@ func (s *watched) Read(ctx context.Context, p storage.ReadParams) (storage.ReadR
 	r, err := s.Store.Read(ctx, p)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.last = p
+	s.last, s.fresh = p, nil
 	for i := range r.Items {
 		at, size := r.Items[i].Position, int64(len(r.Items[i].Payload))
 		if _, isKnown := s.sizes[at]; !isKnown {
 			s.sizes[at] = size
+			s.fresh = append(s.fresh, at)
 			s.mostEvents = max(s.mostEvents, s.events.Add(1))
 			s.mostBytes = max(s.mostBytes, s.bytes.Add(size))
 		}
+	}
+	return r, err
+}
+
+// Watermark forgets a read that the relay has to discard. That happens whenever a long transaction
+// ends, even in another test's database.
+func (s *watched) Watermark(
+	ctx context.Context, p storage.WatermarkParams,
+) (storage.WatermarkResult, error) {
+	r, err := s.Store.Watermark(ctx, p)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	beganTooLate := func(read storage.ShardRead) bool { return read.After > r.LateAfter }
+	if r.Late && slices.ContainsFunc(s.last.Shards, beganTooLate) {
+		for _, at := range s.fresh {
+			s.events.Add(-1)
+			s.bytes.Add(-s.sizes[at])
+			delete(s.sizes, at)
+		}
+		s.fresh = nil
 	}
 	return r, err
 }
