@@ -127,7 +127,11 @@ func connect(url string) (w *world, disconnect func(), err error) {
 		return pgx.BeginTxFunc(ctx, pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted},
 			func(tx pgx.Tx) error { return f(tx) })
 	}
-	return w, pool.Close, nil
+	disconnect = func() {
+		_ = w.db.Close()
+		pool.Close()
+	}
+	return w, disconnect, nil
 }
 
 func execIn(ctx context.Context, tx any, statement string) (err error) {
