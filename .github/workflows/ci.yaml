@@ -56,7 +56,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [engines, faults, transports, compiler, examples, installation, upgrades,
+        part: [engines, faults, transports, browser, compiler, examples, installation, upgrades,
           postgresql-14, postgresql-15, postgresql-16, postgresql-17, postgresql-18, mysql-8, mysql-9, other-brokers]
     runs-on: ubuntu-latest
     timeout-minutes: 150

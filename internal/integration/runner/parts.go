@@ -11,7 +11,7 @@ import (
 var quick = part{
 	name: "quick", isQuick: true,
 	suites: []suite{{
-		packages: "internal/integration/... ...",
+		packages: "internal/integration/simulator cmd/... internal/integration/... ...",
 		except: "bench/... examples/... runtime/observe/... runtime/publish/sqs/... " +
 			"runtime/publish/pubsub/...",
 	}},
@@ -19,47 +19,58 @@ var quick = part{
 
 // These tests run in one part, and the other tests of their packages in another.
 const (
-	sweepOnServers = "^TestSweepOnServers"
-	storedData     = "^TestServersUpgradeOpens"
-	upgrades       = "^TestServersUpgrade"
-	pythonLinters  = "^TestServersPythonPassesRuffAndMypy$"
+	simulationsOnServers = "^Test(SweepOn)?Servers"
+	inBrowser            = "^TestServersBrowser"
+	storedData           = "^TestServersUpgradeOpens"
+	upgrades             = "^TestServersUpgrade"
+	pythonLinters        = "^TestServersPythonPassesRuffAndMypy$"
+
+	// onOwnBrokers start further clusters or emulators, or pass a long backlog through a broker.
+	onOwnBrokers = "^TestServers(SubscriberWithBrokerAssignments|UnusualBrokerSettings|" +
+		"KilledLeader|SecuredKafka|OrderedReplicasSurvive|GoogleEmulator|ConsumersPass)|" +
+		"^TestKafkaPassesALongBacklog"
 )
 
 var (
 	install       = integration("release/install")
 	pythonClients = integration("transport/registry transport/external/interop")
+	severalStores = integration("feature/stores")
 	brokers       = integration("transport/kafka transport/nats transport/pubsub transport/sqs",
 		"transport/rabbitmq transport/redis transport/webhook")
-	// onDatabases are the tests of SQL and migrations that do not depend on a broker.
-	onDatabases = integration("feature/relay feature/handlers feature/consumers database/mysql",
-		"database/postgres/... feature/jobs feature/endpoints feature/erasure feature/operate",
-		"feature/reconcile release/upgrade compiler/migrations")
-)
 
-// check is the part that make check runs after make lint and make test.
-var check = part{
-	name:     "check",
-	servers:  []string{"pg18", "rabbitmq", "moto", "kafka", "interop", "npm"},
-	settings: onPostgreSQL(18),
-	suites: []suite{
-		{packages: integration("simulator"), skip: sweepOnServers},
-		{packages: brokers, race: atFullSize},
-		// The race detector would slow the services in stores beyond their real timeouts.
-		{packages: integration("feature/stores feature/console feature/incidents simulate")},
-		{packages: onDatabases, race: atFullSize},
-		{packages: install, run: storedData},
-		{packages: integration("database/sqlite feature/versions")},
-		{packages: "runtime/publish/... runtime/...", except: inOwnModules, race: always},
-		{packages: inOwnModules, race: atFullSize},
-		{packages: pythonClients, run: pythonLinters},
-	},
-}
+	// features are the tests of the stores and of what uses them, on PostgreSQL and MySQL.
+	features = integration("feature/handlers feature/relay feature/jobs feature/consumers",
+		"database/mysql feature/endpoints feature/operate feature/erasure feature/reconcile",
+		"database/postgres/databasesql database/postgres/conformance database/postgres/hosted")
+	// maintenance are the tests of failovers, and of migrations on live databases.
+	maintenance = integration("database/postgres/failover release/upgrade compiler/migrations")
+)
 
 // inOwnModules are the runtime's packages outside the root module. Their dependencies would take
 // minutes to compile again for the race detector.
 const inOwnModules = "runtime/observe/... runtime/registry/... runtime/outboxtest/mysqltest " +
 	"runtime/outboxtest/postgrestest runtime/publish/kafka/... runtime/publish/nats " +
 	"runtime/publish/pubsub runtime/publish/rabbitmq runtime/publish/redis runtime/publish/sqs"
+
+// check is the part that make check runs after make lint and make test.
+var check = part{
+	name:     "check",
+	servers:  []string{"pg18", "rabbitmq", "moto", "kafka", "interop"},
+	settings: onPostgreSQL(18),
+	suites: []suite{
+		{packages: integration("simulator"), skip: simulationsOnServers},
+		{packages: brokers, skip: onOwnBrokers, race: atFullSize},
+		// The race detector would slow these services beyond their real timeouts.
+		{packages: severalStores, skip: onOwnBrokers},
+		{packages: install, run: storedData},
+		{packages: features, race: atFullSize},
+		{packages: integration("simulate feature/incidents feature/versions database/sqlite")},
+		{packages: integration("feature/console"), skip: inBrowser},
+		{packages: "runtime/publish/... runtime/...", except: inOwnModules, race: always},
+		{packages: inOwnModules, race: atFullSize},
+		{packages: pythonClients, run: pythonLinters},
+	},
+}
 
 // groups holds the parts of make release-check, and of make versions.
 var groups = map[string][]part{
@@ -72,7 +83,11 @@ var subjects = []part{
 	{
 		name:    "engines",
 		servers: []string{"mysql"},
-		suites:  []suite{{packages: integration("simulator"), run: sweepOnServers}},
+		suites: []suite{
+			{packages: integration("simulator"), run: simulationsOnServers},
+			{packages: maintenance, race: atFullSize},
+			{packages: "internal/testenv/..."},
+		},
 	},
 	{
 		name:    "faults",
@@ -84,16 +99,26 @@ var subjects = []part{
 		servers: []string{"rabbitmq", "moto", "kafka", "debezium", "interop"},
 		suites: []suite{
 			{
-				packages: integration("transport/..."), except: brokers + " " + pythonClients,
-				race: atFullSize,
+				packages: integration("transport/kafka transport/nats transport/pubsub"),
+				run:      onOwnBrokers, race: atFullSize,
+			},
+			{packages: severalStores, run: onOwnBrokers},
+			{
+				packages: integration("transport/..."),
+				except:   brokers + " " + pythonClients, race: atFullSize,
 			},
 			{packages: pythonClients, skip: pythonLinters, race: atFullSize},
 			{packages: integration("brokerenv/...")},
 		},
 	},
 	{
+		name:    "browser",
+		servers: []string{"npm"},
+		suites:  []suite{{packages: integration("feature/console"), run: inBrowser}},
+	},
+	{
 		name:    "compiler",
-		servers: []string{"mysql", "interop", "npm"},
+		servers: []string{"interop", "npm"},
 		suites: []suite{
 			{packages: integration("compiler/goldens compiler/schemas")},
 			{packages: "cmd/outboxgen gen gen/compat gen/internal/precompiled gen/sqlc"},
@@ -104,10 +129,7 @@ var subjects = []part{
 		name:    "examples",
 		servers: []string{"mysql", "rabbitmq", "valkey", "kafka", "schemathesis"},
 		targets: []string{"demo"},
-		suites: []suite{
-			{packages: "bench/... examples/... " + integration("release/demo")},
-			{packages: "internal/testenv/..."},
-		},
+		suites:  []suite{{packages: "bench/... examples/... " + integration("release/demo")}},
 	},
 	{
 		name:    "installation",
@@ -123,7 +145,7 @@ var subjects = []part{
 	},
 }
 
-// versions repeat tests of make check on the other servers that outboxgen supports.
+// versions repeat tests on each server that outboxgen supports.
 var versions = []part{
 	postgreSQL(14), postgreSQL(15), postgreSQL(16), postgreSQL(17), postgreSQL(18),
 	mySQL("mysql-8", "mysql8"), mySQL("mysql-9", "mysql"),
@@ -135,20 +157,30 @@ var versions = []part{
 			"OUTBOXGEN_TEST_RABBITMQ": "system",
 		},
 		suites: []suite{
-			{packages: integration("transport/rabbitmq transport/redis transport/checks")},
 			{packages: integration("faults"), run: "^TestServersFaultsOn(RabbitMQ|Redis)"},
+			{packages: integration("transport/rabbitmq transport/redis transport/checks")},
 		},
 	},
 }
 
-var onStores = suite{packages: integration("feature/stores")}
+// The subtests of a table are named for their engines or drivers. A part for one engine leaves out
+// those of the others, which would only repeat make check.
+const (
+	subtestsOnPostgreSQL = "/^(postgresql|pgx|pq|stdlib|bun|pgbouncer|schemas|databases)(_.*)?$"
+	subtestsOnMySQL      = "/^(watched_)?mysql$"
+	subtestsOnSQLite     = "/^sqlite$"
+)
 
 func postgreSQL(major int) part {
 	return part{
 		name:     "postgresql-" + strconv.Itoa(major),
 		servers:  []string{"pg" + strconv.Itoa(major)},
 		settings: onPostgreSQL(major),
-		suites:   []suite{{packages: onDatabases, except: integration("database/mysql")}, onStores},
+		suites: []suite{{
+			packages: features + " " + maintenance + " " + severalStores,
+			except:   integration("database/mysql"),
+			skip:     onOwnBrokers + "|" + subtestsOnMySQL + "|" + subtestsOnSQLite,
+		}},
 	}
 }
 
@@ -165,9 +197,10 @@ func mySQL(name, server string) part {
 			"OUTBOXGEN_TEST_MYSQL_FLAVOUR": "MySQL",
 			"OUTBOXGEN_TEST_MYSQLD":        "$PWD/.testdeps/" + server + "/bin/mysqld",
 		},
-		suites: []suite{
-			{packages: onDatabases, except: integration("feature/relay database/postgres/...")},
-			onStores,
-		},
+		suites: []suite{{
+			packages: features + " " + maintenance + " " + severalStores,
+			except:   integration("feature/relay database/postgres/... release/upgrade"),
+			skip:     onOwnBrokers + "|" + subtestsOnPostgreSQL + "|" + subtestsOnSQLite,
+		}},
 	}
 }
