@@ -58,7 +58,10 @@ func TestRetainedEventsKeepTheirOrderAfterARefusedSettle(t *testing.T) {
 			store := &lateSettle{Store: s.store, first: ids[0]}
 			store.others.Store(2)
 			broker := &outboxtest.RecordingPublisher{}
-			relay, err := outbox.NewRelay(store, broker, outbox.Config{Lease: eventually.Patience})
+			// Each refusal halves the next settle and doubles the pause before it, so the default
+			// limit would take minutes to reach single events.
+			config := outbox.Config{Lease: eventually.Patience, MaxInFlight: 64}
+			relay, err := outbox.NewRelay(store, broker, config)
 			must(t, err)
 			servicetest.Go(t, relay.Run)
 			awaitRelay := func() {
