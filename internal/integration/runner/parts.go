@@ -21,6 +21,7 @@ var quick = part{
 const (
 	simulationsOnServers = "^Test(SweepOn)?Servers"
 	inBrowser            = "^TestServersBrowser"
+	writtenPrograms      = "^Test(Servers)?Written(Cloud)?ProgramsCompile$"
 	storedData           = "^TestServersUpgradeOpens"
 	upgrades             = "^TestServersUpgrade"
 	pythonLinters        = "^TestServersPythonPassesRuffAndMypy$"
@@ -63,7 +64,7 @@ var check = part{
 		// The race detector would slow these services beyond their real timeouts.
 		{packages: severalStores, skip: onOwnBrokers},
 		{packages: install, run: storedData},
-		{packages: features, race: atFullSize},
+		{packages: features, skip: writtenPrograms, race: atFullSize},
 		{packages: integration("simulate feature/incidents feature/versions database/sqlite")},
 		{packages: integration("feature/console"), skip: inBrowser},
 		{packages: "runtime/publish/... runtime/...", except: inOwnModules, race: always},
@@ -120,6 +121,7 @@ var subjects = []part{
 		name:    "compiler",
 		servers: []string{"interop", "npm"},
 		suites: []suite{
+			{packages: integration("feature/operate"), run: writtenPrograms},
 			{packages: integration("compiler/goldens compiler/schemas")},
 			{packages: "cmd/outboxgen gen gen/compat gen/internal/precompiled gen/sqlc"},
 			{packages: "internal/integration"},
@@ -166,9 +168,12 @@ var versions = []part{
 // The subtests of a table are named for their engines or drivers. A part for one engine leaves out
 // those of the others, which would only repeat make check.
 const (
-	subtestsOnPostgreSQL = "/^(postgresql|pgx|pq|stdlib|bun|pgbouncer|schemas|databases)(_.*)?$"
-	subtestsOnMySQL      = "/^(watched_)?mysql$"
-	subtestsOnSQLite     = "/^sqlite$"
+	subtestsOnPostgreSQL = "/^(postgresql|PostgreSQL|pgx|pq|stdlib|bun|pgbouncer)(_.*)?$|" +
+		"/^(schemas|databases)$"
+	subtestsOnMySQL      = "/^(mysql|MySQL|watched_mysql)$"
+	subtestsOnSQLite     = "/^(sqlite|SQLite)$"
+
+	notOnDatabases = onOwnBrokers + "|" + writtenPrograms
 )
 
 func postgreSQL(major int) part {
@@ -179,7 +184,7 @@ func postgreSQL(major int) part {
 		suites: []suite{{
 			packages: features + " " + maintenance + " " + severalStores,
 			except:   integration("database/mysql"),
-			skip:     onOwnBrokers + "|" + subtestsOnMySQL + "|" + subtestsOnSQLite,
+			skip:     notOnDatabases + "|" + subtestsOnMySQL + "|" + subtestsOnSQLite,
 		}},
 	}
 }
@@ -200,7 +205,7 @@ func mySQL(name, server string) part {
 		suites: []suite{{
 			packages: features + " " + maintenance + " " + severalStores,
 			except:   integration("feature/relay database/postgres/... release/upgrade"),
-			skip:     onOwnBrokers + "|" + subtestsOnPostgreSQL + "|" + subtestsOnSQLite,
+			skip:     notOnDatabases + "|" + subtestsOnPostgreSQL + "|" + subtestsOnSQLite,
 		}},
 	}
 }

@@ -20,9 +20,6 @@ import (
 // waitingBinaries is the number of binaries that mostly wait, and that run at the same time.
 const waitingBinaries = 3
 
-// commonFlags come before each binary's own, which can override them.
-var commonFlags = []string{"-test.v=test2json", "-test.paniconexit0", "-test.timeout=40m"}
-
 // hangLimit ends a binary that hangs outside its tests, where its own timeout does not apply.
 const hangLimit = time.Hour
 
@@ -84,7 +81,7 @@ func (b *binary) convert(ctx context.Context, converter string, r *results) erro
 func (b *binary) run(ctx context.Context, output io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, hangLimit)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, b.path, slices.Concat(commonFlags, b.flags)...)
+	cmd := exec.CommandContext(ctx, b.path, b.arguments()...)
 	cmd.Cancel = func() error {
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			return cmd.Process.Signal(syscall.SIGQUIT) // prints the goroutines
@@ -111,6 +108,16 @@ func (b *binary) run(ctx context.Context, output io.Writer) error {
 	}
 	fmt.Fprintf(output, "%s\t%s\t%.3fs\n", result, b.pkg.ImportPath, b.elapsed.Seconds())
 	return err
+}
+
+// arguments returns the common flags, and then the binary's own, which can override them.
+func (b *binary) arguments() []string {
+	args := []string{"-test.v=test2json", "-test.paniconexit0", "-test.timeout=40m"}
+	if !b.pkg.mostlyWaits() { // package waiting chooses the number for the others
+		// Even these tests often wait for the database, so one for each processor is too few.
+		args = append(args, fmt.Sprint("-test.parallel=", 2*runtime.GOMAXPROCS(0)))
+	}
+	return append(args, b.flags...)
 }
 
 // results collects the events and failures of binaries that run at the same time.
