@@ -170,8 +170,8 @@ var versions = []part{
 const (
 	subtestsOnPostgreSQL = "/^(postgresql|PostgreSQL|pgx|pq|stdlib|bun|pgbouncer)(_.*)?$|" +
 		"/^(schemas|databases)$"
-	subtestsOnMySQL      = "/^(mysql|MySQL|watched_mysql)$"
-	subtestsOnSQLite     = "/^(sqlite|SQLite)$"
+	subtestsOnMySQL  = "/^(mysql|MySQL|watched_mysql)$"
+	subtestsOnSQLite = "/^(sqlite|SQLite)$"
 
 	notOnDatabases = onOwnBrokers + "|" + writtenPrograms
 )
