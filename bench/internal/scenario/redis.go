@@ -36,12 +36,12 @@ func pathThroughRedis(ctx context.Context, l *lab.Lab) (report.Result, error) {
 	race := pathRace{
 		broker: "Redis Streams", rounds: lab.Pick(l, 3, 1),
 		watermill: []rival.Path{
-			rival.RedisRouter{Router: rival.Router{Forwarder: forwarder}},
-			rival.RedisRouter{Router: rival.Router{Forwarder: pacedForwarder}},
+			rival.RedisRouter{Forwarder: forwarder},
+			rival.RedisRouter{Forwarder: pacedForwarder},
 		},
 		others: []rival.Path{
-			&rival.RedisPipeline{Pipeline: rival.Pipeline{Batch: 1}},
-			&rival.RedisPipeline{Pipeline: rival.Pipeline{Batch: 100}},
+			&rival.RedisPipeline{Batch: 1},
+			&rival.RedisPipeline{Batch: 100},
 		},
 	}
 	r, err := race.run(ctx,

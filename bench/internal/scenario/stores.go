@@ -40,7 +40,7 @@ func storeName(i int) string { return fmt.Sprintf("store%04d", i) }
 func newEstate(
 	ctx context.Context, l *lab.Lab, fixture host.Fixture, as layout, n int,
 ) (*estate, error) {
-	e, began := &estate{Config: host.Config{Fixture: fixture}}, time.Now()
+	e, began := &estate{Fixture: fixture}, time.Now()
 	script := fixtures.Schema(string(fixture))
 	var group errgroup.Group
 	group.SetLimit(setUpConns)

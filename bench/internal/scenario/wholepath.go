@@ -21,7 +21,7 @@ func pathThroughNATS(ctx context.Context, l *lab.Lab) (report.Result, error) {
 		others: []rival.Path{
 			&rival.Pipeline{Batch: 1}, &rival.Pipeline{Batch: 100},
 			&rival.Pipeline{Sets: true}, new(rival.Direct),
-			&rival.Pipeline{Batch: 1, Service: rival.Service{Unordered: true}},
+			&rival.Pipeline{Batch: 1, Unordered: true},
 		},
 	}
 	return race.run(ctx,

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -76,8 +77,8 @@ func open(ctx context.Context, s *stage, engine Engine, broker Broker) (*world, 
 func (w *world) close() error {
 	w.endProcesses()
 	var errs []error
-	for i := len(w.cleanups) - 1; i >= 0; i-- {
-		errs = append(errs, w.cleanups[i]())
+	for _, cleanup := range slices.Backward(w.cleanups) {
+		errs = append(errs, cleanup())
 	}
 	return errors.Join(errs...)
 }
