@@ -40,7 +40,7 @@ help: ## list the targets
 .NOTPARALLEL:
 
 .PHONY: test
-test: testdeps ## test the compiler, the runtime, and the SQL on real databases (PACKAGES=./gen/... RACE=-race)
+test: testdeps ## test the compiler, the runtime, and the SQL on real databases (PACKAGES=./gen/... RACE=-race TESTFLAGS=-test.run=X)
 	@$(TEST) quick
 
 .PHONY: test-short
@@ -54,7 +54,7 @@ check: lint test ## check a change as CI does: also the race detector, the featu
 	@$(TEST) check
 
 .PHONY: release-check
-release-check: testdeps ## run the tests that make check leaves out (PARTS="compiler upgrades" for some of them)
+release-check: testdeps ## run the tests that make check leaves out (PARTS="compiler upgrades", and the options of make test)
 	@$(TEST) $(or $(PARTS),$(call parts,release))
 
 .PHONY: versions

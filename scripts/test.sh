@@ -41,13 +41,18 @@ run_part() {
 		return
 	[ -z "$skips" ] || "$temp/checkskips" "$skips" <"$events" || return
 
-	echo "Slowest tests:"
-	"$temp/gotestsum" tool slowest --jsonfile "$events" --threshold 1s | sed -n 1,20p
+	! grep -q '"Test":' "$events" || has_run=true
+	"$temp/gotestsum" tool slowest --jsonfile "$events" --threshold 1s | awk 'NR == 1 { print "Slowest tests:" } NR <= 20'
 }
 
 # A failed part does not stop the others, because a long run should report every failure.
-failed=
+failed= has_run=
 for part; do
 	run_part "$part" || failed+=" $part"
 done
 [ -z "$failed" ] || { echo "test.sh: these parts failed:$failed" >&2; exit 1; }
+if [ -z "$has_run" ]; then
+	echo "test.sh: no test ran; check PACKAGES and TESTFLAGS. A test with the tag servers needs" \
+		"make release-check, with PARTS=check if make check runs it." >&2
+	exit 1
+fi

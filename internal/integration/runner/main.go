@@ -66,6 +66,10 @@ func runPart(ctx context.Context, p part, o options) error {
 	if err != nil {
 		return err
 	}
+	if len(binaries) == 0 { // scripts/test.sh fails if that holds for every part
+		log.Printf("%s has no tests in these packages", p.name)
+		return nil
+	}
 	if err := prepare(ctx, p); err != nil {
 		return err
 	}
@@ -79,7 +83,7 @@ func runPart(ctx context.Context, p part, o options) error {
 	if err != nil {
 		return err
 	}
-	log.Printf("%s: built %d test binaries in %v", p.name, len(binaries), roundedSince(began))
+	log.Printf("%s: built the test binaries in %v", p.name, roundedSince(began))
 
 	if !slices.Contains(o.flags, "-test.short") {
 		stopServers, err := startServers(ctx)

@@ -193,7 +193,8 @@ func onPostgreSQL(major int) map[string]string {
 	return map[string]string{"OUTBOXGEN_TEST_POSTGRES_VERSION": strconv.Itoa(major)}
 }
 
-// mySQL returns a part for the MySQL that scripts/testdeps.sh installs under the name server.
+// mySQL returns a part for the MySQL that scripts/testdeps.sh installs under the name server. It
+// leaves out the packages that use only PostgreSQL.
 func mySQL(name, server string) part {
 	return part{
 		name:    name,

@@ -67,7 +67,8 @@ func TestEveryTestBelongsToCheckOrToReleaseCheck(t *testing.T) {
 		for _, test := range testsOf(suite{packages: "..."}, only) {
 			switch parts := owners[test]; {
 			case len(parts) == 0 && !isInMakeTest:
-				t.Errorf("no command runs all of %s; add its package to parts.go", test)
+				t.Errorf("no command runs all of %s; add its package to a part in "+
+					"internal/integration/runner/parts.go", test)
 			case len(parts) > 1:
 				t.Errorf("%s runs in the parts %q, want one of them", test, parts)
 			}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -85,9 +84,6 @@ func planBinaries(ctx context.Context, p part, o options) ([]*binary, error) {
 				flags: slices.Concat(s.flags(), o.flags),
 			})
 		}
-	}
-	if len(binaries) == 0 {
-		return nil, errors.New("the part has no tests in " + strings.Join(patterns, " "))
 	}
 	return binaries, nil
 }

@@ -3,10 +3,10 @@
 // Package silence tests that work resumes when the open connections to a server stop answering
 // while new ones work, as when a machine vanishes or a gateway forgets its connections.
 //
-// Each driver and transport has a row, and each database driver also has one with a slow link. CI
-// only waits for the work, because its machine may be busy. On an idle machine, add -limit 1m to
-// check the promise that work resumes within a minute. Package simulate checks that promise for
-// Kafka on every run.
+// Each driver and transport has a row, and each database driver also has one with a slow link. By
+// default, the tests only wait for the work, because the machine may be busy. On an idle machine,
+// add -limit 1m to check the promise that work resumes within a minute. Package simulate checks
+// that promise for Kafka on every run.
 package silence_test
 
 import (
