@@ -4,6 +4,8 @@ import (
 	"database/sql"
 	"strings"
 	"testing"
+
+	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 )
 
 func execute(t *testing.T, db *sql.DB, statement string) {
@@ -38,6 +40,31 @@ func TestDropDatabaseEndsOpenTransactions(t *testing.T) {
 	if tx.Commit() == nil {
 		t.Error("the transaction survived")
 	}
+}
+
+func TestDisconnectEndsOnlyItsDatabaseBesideAStatementWithBinaryData(t *testing.T) {
+	server, target, other := Shared(t, Default()), New(t), New(t)
+	holder, err := target.Open(t).Conn(t.Context())
+	require(t, err)
+	defer holder.Close()
+	_, err = holder.ExecContext(t.Context(), "DO GET_LOCK('"+target.Name+"', 0)")
+	require(t, err)
+
+	// The other database's statement waits for the lock until its holder is disconnected.
+	waiter, ended := other.Open(t), make(chan error, 1)
+	go func() {
+		_, err := waiter.Exec("DO GET_LOCK('" + target.Name + "', 600), _binary'\x96\xae'")
+		ended <- err
+	}()
+	eventually.True(t, "the statement waits", func() bool {
+		var n int
+		err := waiter.QueryRow("SELECT count(*) FROM information_schema.processlist " +
+			"WHERE state = 'User lock'").Scan(&n)
+		return n > 0 || err != nil // MySQL cannot list the statement
+	})
+
+	require(t, server.Disconnect(t.Context(), target))
+	require(t, eventually.Receive(t, "the other statement", ended))
 }
 
 func TestNamedServerIsUsedAndLeftRunning(t *testing.T) {

@@ -215,16 +215,30 @@ func (s *Server) DropDatabase(ctx context.Context, db Database) error {
 
 // Disconnect kills every connection to a database.
 func (s *Server) Disconnect(ctx context.Context, db Database) error {
-	rows, err := s.Admin.QueryContext(ctx,
-		"SELECT id FROM information_schema.processlist WHERE db = ?", db.Name)
+	// On MySQL, information_schema.processlist fails while any statement contains binary data.
+	rows, err := s.Admin.QueryContext(ctx, "SHOW PROCESSLIST")
 	if err != nil {
 		return err
 	}
 	defer rows.Close()
+
+	var id string
+	var database sql.NullString
+	columns := []any{&id, new(any), new(any), &database}
+	names, err := rows.Columns()
+	if err != nil {
+		return err
+	}
+	for len(columns) < len(names) { // their number depends on the server
+		columns = append(columns, new(any))
+	}
+
 	for rows.Next() {
-		var id string
-		if err := rows.Scan(&id); err != nil {
+		if err := rows.Scan(columns...); err != nil {
 			return err
+		}
+		if database.String != db.Name {
+			continue
 		}
 		unknownThread := &mysql.MySQLError{Number: 1094}
 		if err := s.exec(ctx, "KILL "+id); err != nil && !errors.Is(err, unknownThread) {

@@ -27,11 +27,19 @@ type primaryWorld struct {
 	admin *sql.DB
 }
 
-func newPrimaryWorld(t *testing.T, options ...string) primaryWorld {
-	flags := []string{"--loose-rpl-semi-sync-master-wait-point=AFTER_SYNC",
-		"--loose-rpl-semi-sync-master-timeout=3600000"}
+// semiSyncSetting returns the server's name for a setting of semi-synchronous replication.
+func semiSyncSetting(name string) string {
 	if mysqlenv.Default() == mysqlenv.MySQL {
-		flags = append(flags, "--plugin-load-add=semisync_master.so")
+		return "rpl_semi_sync_source_" + name
+	}
+	return "rpl_semi_sync_master_" + name
+}
+
+func newPrimaryWorld(t *testing.T, options ...string) primaryWorld {
+	flags := []string{"--loose-" + semiSyncSetting("wait_point") + "=AFTER_SYNC",
+		"--loose-" + semiSyncSetting("timeout") + "=3600000"}
+	if mysqlenv.Default() == mysqlenv.MySQL {
+		flags = append(flags, "--plugin-load-add=semisync_source.so")
 	}
 	server := mysqlenv.Private(t,
 		mysqlenv.Config{Flavour: mysqlenv.Default(), Binlog: true, Flags: flags})
@@ -41,7 +49,7 @@ func newPrimaryWorld(t *testing.T, options ...string) primaryWorld {
 
 // setReplicaRequired makes commits wait, or lets all of them finish.
 func (w primaryWorld) setReplicaRequired(value string) {
-	_, err := w.admin.Exec("SET GLOBAL rpl_semi_sync_master_enabled = " + value)
+	_, err := w.admin.Exec("SET GLOBAL " + semiSyncSetting("enabled") + " = " + value)
 	w.must(err)
 }
 

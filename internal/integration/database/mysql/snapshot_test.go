@@ -57,10 +57,11 @@ func TestLiveWorkIsFoundWithoutReadingFinishedWork(t *testing.T) {
 		UNION SELECT 5), n AS (SELECT 1 AS i FROM d AS a, d AS b, d AS c, d AS e, d AS f, d AS g,
 		(SELECT 1 AS i UNION SELECT 2) AS h LIMIT 20000) `
 	w.exec(`INSERT INTO job (id, queue, type, version, state, payload) ` + numbers +
-		`SELECT UNHEX(MD5(UUID())), 'chores', 'chore.call', 1, 'done', '{}' FROM n`)
+		`SELECT UNHEX(REPLACE(UUID(), '-', '')), 'chores', 'chore.call', 1, 'done', '{}' FROM n`)
 	w.exec(`INSERT INTO inbox_dead (consumer, event_id, type, version, source, topic, ` + "`key`" + `,
 		payload, content_type, created_at, attempts, last_error, blocking) ` + numbers +
-		`SELECT 'capturer', UNHEX(MD5(UUID())), 't', 1, '', '', '', '', '', 0, 1, '', 0 FROM n`)
+		`SELECT 'capturer', UNHEX(REPLACE(UUID(), '-', '')), 't', 1,
+			'', '', '', '', '', 0, 1, '', 0 FROM n`)
 	w.pool.SetMaxOpenConns(1) // the counters belong to a session
 	reads := func() (sum int) {
 		rows, err := w.pool.Query("SHOW SESSION STATUS LIKE 'Handler_read%'")

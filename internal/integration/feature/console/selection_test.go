@@ -57,7 +57,7 @@ func (db countingDB) Find(
 // addDoneJobs adds 4,096 done jobs, which is more than a list reads before it uses an index.
 func (w *world) addDoneJobs() {
 	id := map[string]string{
-		"postgresql": "gen_random_uuid()", "mysql": "UNHEX(MD5(UUID()))",
+		"postgresql": "gen_random_uuid()", "mysql": "UNHEX(REPLACE(UUID(), '-', ''))",
 		"sqlite": "randomblob(16)",
 	}[w.engine()]
 	w.execute(`INSERT INTO job (id, queue, type, version, state, attempts, payload)

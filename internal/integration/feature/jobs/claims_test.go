@@ -117,7 +117,7 @@ func TestMySQLClaimsReadLittleOfABacklog(t *testing.T) {
 	t.Parallel()
 	w, ctx := newWorld(t, "mysql"), t.Context()
 	w.exec(`INSERT INTO job (id, queue, type, version, job.key, payload, state)
-		SELECT UNHEX(MD5(CONCAT(a.n, ' ', b.n))), 'q', 't', 1, CONCAT('k', b.n), '',
+		SELECT UNHEX(LEFT(SHA2(CONCAT(a.n, ' ', b.n), 256), 32)), 'q', 't', 1, CONCAT('k', b.n), '',
 			IF(a.n < 500, 'blocked', 'ready')
 		FROM job_lock a, job_lock b WHERE b.n BETWEEN 1 AND 3 ORDER BY a.n`)
 	w.exec("ANALYZE TABLE job")
