@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	main()
 }
 
-// The sample's test reports what has reached it, and then fails.
+// The sample's test reports its settings, and then fails.
 const reportingSample = `
 	func TestSelected(t *testing.T) {
 		t.Fatalf("setting=%s, CI=%s, short=%t,",

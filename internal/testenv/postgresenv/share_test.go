@@ -19,7 +19,7 @@ func TestAnotherBinaryUsesTheServerThatStartSharedNames(t *testing.T) {
 		if server.admin.String() != want {
 			t.Errorf("got %s, want the server of the first binary", server.Source)
 		}
-		// A Template prepares every database anew on a server that is not the tests' own.
+		// A Template copies databases only on a server that belongs to the tests.
 		if isOwn := os.Getenv(envURL) == ""; server.Own() != isOwn {
 			t.Errorf("Own returns %t, want %t", server.Own(), isOwn)
 		}
