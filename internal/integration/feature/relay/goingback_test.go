@@ -5,7 +5,6 @@ package relay_test
 import (
 	"context"
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -22,10 +21,10 @@ import (
 // In the tests of this file the database goes back in time while a relay runs.
 
 // forgetful is the configuration of a server that keeps asynchronously committed changes in memory
-// for long.
+// for long, and the pages of its tables for longer than a test takes.
 var forgetful = postgresenv.Config{Durable: true, Settings: map[string]string{
 	"wal_writer_delay": "10s", "wal_writer_flush_after": "1GB", "wal_level": "minimal",
-	"max_wal_senders": "0",
+	"max_wal_senders": "0", "bgwriter_lru_maxpages": "0", "checkpoint_timeout": "1d",
 }}
 
 // forgetfulWorld returns a database on a server of the test's own, which loses asynchronously
@@ -45,9 +44,27 @@ func forgetfulWorld(t *testing.T) *world {
 // server then ends all other sessions and recovers; crash returns once it has.
 func (w *world) crash() {
 	w.Helper()
+	w.crashAfter("true")
+}
+
+// prepareLoss returns a crash that is certain to undo everything from now on. An ordinary crash may
+// undo nothing, because the server can write its log at any time. So the server starts a new file
+// of its log here, and the crash deletes that file.
+func (w *world) prepareLoss() (crash func()) {
+	w.Helper()
+	w.exec(`SELECT pg_switch_wal()`)
+	w.exec(`CREATE TABLE first_loss ()`) // the commit makes the server create the file
+	file := query[string](w, `SELECT pg_walfile_name(pg_current_wal_lsn())`)
+	return func() { w.crashAfter("rm pg_wal/" + file) }
+}
+
+// crashAfter is like crash, but first runs a shell command in the server's data directory.
+func (w *world) crashAfter(command string) {
+	w.Helper()
 	ctx := w.Context()
 	w.exec(`INSERT INTO before_crash VALUES (1)`)
-	if _, err := w.pool.Exec(ctx, `COPY (SELECT 1) TO PROGRAM 'kill -9 $PPID'`); err == nil {
+	_, err := w.pool.Exec(ctx, `COPY (SELECT 1) TO PROGRAM '`+command+`; kill -9 $PPID'`)
+	if err == nil {
 		w.Fatal("the session goes on")
 	}
 	eventually.True(w, "the server has recovered", func() bool {
@@ -102,61 +119,47 @@ func unhurried() outbox.Config {
 
 func TestWhatACrashUndidIsPublishedAgain(t *testing.T) {
 	t.Parallel()
-	// The server sometimes writes to the disk all the same, so a crash may undo nothing.
-	for range 12 {
-		if republishesAfterCrash(t) {
-			return
-		}
-	}
-	t.Fatal("twelve crashes have undone no settle")
-}
-
-// republishesAfterCrash uses a new server. It returns false if the crash kept a settle.
-func republishesAfterCrash(t *testing.T) bool {
 	w := forgetfulWorld(t)
 	recording := &outboxtest.RecordingPublisher{}
 	var refused sync.Map
 	gate := &gated{next: &outboxtest.FaultyPublisher{Next: recording,
 		Decide: func(m *outbox.Message) outboxtest.Fault {
-			if _, before := refused.LoadOrStore(m.ID, true); !before &&
-				(m.Key == "" || strings.HasPrefix(m.Key, "held")) {
+			if _, before := refused.LoadOrStore(m.Key, true); !before &&
+				(m.Key == "" || m.Key == "held") {
 				return outboxtest.Refuse
 			}
 			return outboxtest.Deliver
 		}}}
 	relay, stop := w.run(w.store, gate, unhurried())
 	w.awaitShards(relay, shards)
+
 	list := []events.Event{events.StrayHappenedV1{Entity: "refused"}}
 	for i := range 50 {
 		list = append(list, thing(fmt.Sprint("key ", i%10), i))
 	}
-	w.enqueue(append(list, thing("held", 1), thing("held", 2))...)
+	list = append(list, thing("held", 1), thing("held", 2))
+	gate.close()
+	w.enqueue(list...)
+	crash := w.prepareLoss()
+	gate.open()
 	eventually.True(w, "all is settled or put off", func() bool {
 		s := relay.Stats()
-		return s.Published == 50 && s.Retried == 2
+		return s.Published == 50 && s.Retried == 2 && w.pending() == 3
 	})
+
 	gate.close()
-	w.crash()
-	undone := w.pending() > 3 &&
-		query[int](w, `SELECT count(*) FROM outbox WHERE attempts > 0`) == 0
+	crash()
+	w.equal("pending events", w.pending(), len(list))
+	w.equal("attempts", query[int](w, `SELECT sum(attempts) FROM outbox`), 0)
 	gate.open()
-	if !undone {
-		eventually.True(w, "the relay has joined again", func() bool {
-			return query[int](w, `SELECT count(*) FROM outbox_relay`) > 0 &&
-				relay.Stats().Shards == 16
-		})
-		stop()
-		return false
-	}
-	eventually.True(w, "everything that has come back is settled, refusals among it", func() bool {
-		return query[int](w, `SELECT count(*) FROM outbox WHERE attempts = 0`) == 0
-	})
-	w.exec(`UPDATE outbox SET available_at = now()`) // for refusals that the crash did not undo
+
 	eventually.Equal(w, "pending events", w.pending, 0)
 	stop()
 	w.equal("dead letters", query[int](w, `SELECT count(*) FROM outbox_dead`), 0)
+	if got, want := len(recording.Messages()), 50+len(list); got < want {
+		t.Errorf("%d publishes before and after the crash, want %d at least", got, want)
+	}
 	w.orderedFirst(recording.Messages())
-	return true
 }
 
 // orderedFirst fails the test unless the first publishes of each key's events were in order.
