@@ -223,7 +223,7 @@ func (w *world) explainAll() {
 			}
 			method.Call(in)
 			explained++
-			if most := mostPages(name); e.pages > most {
+			if most := mostPages(name) + w.indexInPlaceOfKey(name); e.pages > most {
 				w.Errorf("%s, %s: it touches %d pages, want %d at most\n%s", name, mode,
 					e.pages, most, e.plan)
 			}
@@ -260,6 +260,24 @@ func mostPages(name string) int {
 		return 700 // all holds, once for a command: an index on head would slow every retry
 	}
 	return 150
+}
+
+// indexInPlaceOfKey returns the further pages that a query may touch because of a limit that the
+// manual states. If a vacuum has found the outbox empty, PostgreSQL 17 takes each of its indexes
+// for one page. It then looks for a list of events by one pass over outbox_read, which seems
+// cheaper than several steps down the primary key.
+func (w *world) indexInPlaceOfKey(name string) int {
+	w.Helper()
+	switch name {
+	case "BlockKeys", "DeleteEvents", "HurryEvents", "MoveEventsToDead", "ReadPayloads",
+		"RetryEvents":
+		return query[int](w, `SELECT CASE
+			WHEN current_setting('server_version_num')::integer / 10000 = 17
+				AND reltuples = 0 AND relpages > 0
+			THEN pg_relation_size('outbox_read') / current_setting('block_size')::integer ELSE 0 END
+			FROM pg_class WHERE oid = 'outbox'::regclass`)
+	}
+	return 0
 }
 
 // argument returns a value for a parameter of a method.
