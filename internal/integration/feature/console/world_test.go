@@ -26,6 +26,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/memdir"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -51,9 +52,11 @@ type world struct {
 	tlsHost string // if set, the proxy has TLS and this name, and passes the name upstream
 }
 
+var engines = []string{"postgresql", "mysql", "sqlite"}
+
 func eachEngine(t *testing.T, fixture string, test func(*world)) {
 	t.Parallel()
-	for _, engine := range []string{"postgresql", "mysql", "sqlite"} {
+	for _, engine := range engines {
 		t.Run(engine, func(t *testing.T) {
 			t.Parallel()
 			test(newWorld(t, engine+"/"+fixture))
@@ -62,7 +65,7 @@ func eachEngine(t *testing.T, fixture string, test func(*world)) {
 }
 
 func newWorld(t *testing.T, fixture string) *world {
-	w, address := &world{T: t}, filepath.Join(t.TempDir(), "db")
+	w, address := &world{T: t}, filepath.Join(memdir.New(t), "db")
 	if strings.HasPrefix(fixture, "postgresql") {
 		address = postgresenv.New(t).URL
 	} else if strings.HasPrefix(fixture, "mysql") {
