@@ -253,7 +253,7 @@ var storeTests = map[string]storeTest{
 	"a settle without ownership changes nothing":                 testFence,
 	"a settle of another event changes nothing":                  testSettleAnother,
 	"a settle of swapped events loses none":                      testSettleSwapped,
-	"events of every kind are settled together":                  testSettleAll,
+	"each event of a settle gets its own result":                 testSettleRound,
 	"a settle that fails changes nothing":                        testSettleNothing,
 	"a retry waits until it is due":                              testRetry,
 	"dead letters are kept, replayed and discarded":              testDeadLetters,

@@ -10,51 +10,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
-func testFence(w *world) {
-	w.enqueue(outboxtest.Event{Entity: "a"}, outboxtest.Event{Entity: "b"},
-		outboxtest.Event{Entity: "c"})
-	at := positions(w.all())
-	relay, owned := w.join(time.Minute)
-	stale := make([]storage.Ownership, len(owned))
-	for i, o := range owned {
-		o.Fence--
-		stale[i] = o
-	}
-	for _, who := range []struct {
-		relay storage.ID
-		owned []storage.Ownership
-	}{{relay, stale}, {uuid.New(), owned}, {relay, nil}} {
-		w.equal("changed", w.settle(storage.SettleParams{
-			Relay: who.relay, Owned: who.owned, Published: at[2:],
-			Retries:     []storage.Retry{{Position: at[0], Attempts: 9}},
-			DeadLetters: []storage.DeadLetterMove{{Position: at[1], Attempts: 9}},
-		}), 0)
-	}
-	for _, i := range w.all() {
-		w.equal("attempts", i.Attempts, 0)
-	}
-	n := w.settle(storage.SettleParams{Relay: relay, Owned: owned, Published: at})
-	w.equal("changed by the owner", n, 3)
-	w.equal("pending", len(w.all()), 0)
-}
-
-// testSettleAll settles one event of each kind in one call.
-func testSettleAll(w *world) {
-	w.enqueue(outboxtest.Event{Entity: "a"}, outboxtest.Event{Entity: "b"},
-		outboxtest.Event{Entity: "c"})
-	at := positions(w.all())
-	relay, owned := w.join(time.Minute)
-	changed, err := w.Store.Settle(w.Context(), storage.SettleParams{
-		Relay: relay, Owned: owned, Published: at[:1],
-		Retries:     []storage.Retry{{Position: at[1], Attempts: 3, Delay: time.Hour}},
-		DeadLetters: []storage.DeadLetterMove{{Position: at[2], Attempts: 4, Error: "no"}},
-	})
-	w.must(err)
-	w.equal("changed", changed, storage.SettleResult{Published: 1, Retries: 1, DeadLetters: 1})
-	w.equal("pending", positions(w.all()), at[1:2])
-	w.equal("dead letters", w.deadLetters(10)[0].Position, at[2])
-}
-
 // testSettleNothing has a call fail half way: nothing of it is recorded.
 func testSettleNothing(w *world) {
 	w.enqueue(outboxtest.Event{Entity: "a"}, outboxtest.Event{Entity: "b"})
@@ -73,26 +28,25 @@ func testSettleNothing(w *world) {
 // testSettleAnother settles events of which another one has the seq, as after a backup was
 // restored.
 func testSettleAnother(w *world) {
-	w.enqueue(outboxtest.Event{Entity: "a"}, outboxtest.Event{Entity: "b"},
-		outboxtest.Event{Entity: "c"})
-	all := w.all()
-	relay, owned := w.join(time.Minute)
-	others := positions(all)
-	for i := range others {
-		others[i].Event = uuid.New()
+	kinds := w.settleKindNames()
+	at := w.enqueueKeys(kinds...)
+	relay, owned := w.join(time.Hour)
+
+	p := storage.SettleParams{Relay: relay, Owned: owned}
+	want := map[storage.ID]string{}
+	for i, other := range at {
+		want[other.Event] = untouchedEvent
+		other.Event = uuid.New()
+		settleKinds[kinds[i]](&p, other, 9)
 	}
-	w.equal("changed", w.settle(storage.SettleParams{
-		Relay: relay, Owned: owned, Published: others[2:],
-		Retries:     []storage.Retry{{Position: others[0], Attempts: 9}},
-		DeadLetters: []storage.DeadLetterMove{{Position: others[1], Attempts: 9}},
-	}), 0)
-	// One has the id of the event, the other none, which settles any event.
-	others[0], others[1].Event = all[0].Position, uuid.Nil
-	w.equal("changed", w.settle(storage.SettleParams{
-		Relay: relay, Owned: owned, Published: others[:1],
-		DeadLetters: []storage.DeadLetterMove{{Position: others[1], Attempts: 9}},
-	}), 2)
-	w.equal("pending", fmt.Sprint(positions(w.all())), fmt.Sprint(positions(all[2:])))
+	w.wantSettled("with other ids", p, storage.SettleResult{}, want)
+
+	p = storage.SettleParams{Relay: relay, Owned: owned}
+	for i, position := range at {
+		withoutID := storage.Position{Shard: position.Shard, Seq: position.Seq}
+		want[position.Event] = settleKinds[kinds[i]](&p, withoutID, 9)
+	}
+	w.wantSettled("without ids, which settles any event", p, settledOfEachKind(1), want)
 }
 
 // testSettleSwapped makes dead letters of positions whose ids are wrong, as after a backup was
