@@ -19,7 +19,7 @@ import (
 func TestJobs(t *testing.T, open func(*testing.T) JobHarness) {
 	for _, tests := range []jobTests{
 		jobBasics, jobLeases, jobOrder, jobSchedules, jobSeeking, jobUniqueness, jobChanges,
-		jobIdentity, jobDeaths, jobCrashes, jobHolds, jobPayloads,
+		jobIdentity, jobDeaths, jobCrashes, jobHolds, jobPayloads, jobRounds, jobFences,
 	} {
 		tests.run(t, open)
 	}
