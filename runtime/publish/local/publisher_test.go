@@ -87,13 +87,20 @@ func relayFor(
 // enqueue returns a store in which events wait: the first n of one entity.
 func enqueue(t *testing.T, n int) *outboxtest.MemStore {
 	t.Helper()
+	var events []outbox.Event
+	for i := range n {
+		events = append(events, outboxtest.Event{Entity: "a", N: int64(i)})
+	}
+	return storeWith(t, events)
+}
+
+// storeWith returns a store in which the events wait.
+func storeWith(t *testing.T, events []outbox.Event) *outboxtest.MemStore {
+	t.Helper()
 	store := outboxtest.NewMemStore(4)
 	tx := store.Begin()
-	for i := range n {
-		e := outboxtest.Event{Entity: "a", N: int64(i)}
-		if _, err := tx.Enqueue(t.Context(), []outbox.Event{e}); err != nil {
-			t.Fatal(err)
-		}
+	if _, err := tx.Enqueue(t.Context(), events); err != nil {
+		t.Fatal(err)
 	}
 	if err := tx.Commit(); err != nil {
 		t.Fatal(err)
