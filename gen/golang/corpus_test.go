@@ -34,13 +34,13 @@ func TestTheCorpusIsMadeLikeThat(t *testing.T) {
 				t.Fatalf("%s: %v", c.Name, err)
 			}
 			got := declarations(emitted)
-			if isUpdating() {
+			if *update {
 				*c.Want = []byte(got)
 			} else if diff := cmp.Diff(string(*c.Want), got); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", c.Name, diff)
 			}
 		}
-		if isUpdating() {
+		if *update {
 			if err := f.Save(); err != nil {
 				t.Fatal(err)
 			}

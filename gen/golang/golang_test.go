@@ -19,9 +19,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/golang"
 )
 
-// isUpdating reports whether to write the golden files. Package refdoc defines the flag, and these
-// tests import it through package members.
-func isUpdating() bool { return flag.Lookup("update").Value.String() == "true" }
+var update = flag.Bool("update", false, "write the golden files")
 
 // importPath is where the examples' compile_test.go has the goldens compiled.
 const importPath = "github.com/outboxgen/outboxgen/internal/integration/compiler/goldens/"
@@ -32,7 +30,7 @@ func TestEmitMatchesTheGoldens(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			files := withoutAdapter(name, emit(t, name, c))
-			if isUpdating() {
+			if *update {
 				write(t, name, files)
 			}
 			var want []string

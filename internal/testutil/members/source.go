@@ -2,13 +2,13 @@ package members
 
 import (
 	"go/ast"
+	"go/parser"
 	"go/token"
 	"go/types"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
-
-	"github.com/outboxgen/outboxgen/internal/testutil/refdoc"
 )
 
 // Package is the source of a package, for the members that reflection cannot list.
@@ -24,13 +24,34 @@ func Source(t *testing.T, dir string) Package {
 
 	for {
 		if _, err := os.Stat(filepath.Join(top, "go.work")); err == nil {
-			return Package(refdoc.Parse(t, filepath.Join(top, dir)))
+			return Parse(t, filepath.Join(top, dir))
 		}
 		if filepath.Dir(top) == top {
 			t.Fatal("the test does not run in the repository")
 		}
 		top = filepath.Dir(top)
 	}
+}
+
+// Parse is like Source, for a directory that is absolute or relative to that of the test.
+func Parse(t *testing.T, dir string) (p Package) {
+	t.Helper()
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, entry := range entries {
+		name := filepath.Join(dir, entry.Name())
+		if filepath.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p = append(p, file)
+	}
+	return p
 }
 
 // Constants returns the names of the constants of a type. A constant without a type or a value has

@@ -2,37 +2,20 @@ package refdoc
 
 import (
 	"go/ast"
-	"go/parser"
-	"go/token"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/outboxgen/outboxgen/internal/testutil/members"
 )
 
 // Package is the source of a Go package, without its tests.
 type Package []*ast.File
 
 // Parse reads the package in a directory.
-func Parse(t *testing.T, dir string) (p Package) {
+func Parse(t *testing.T, dir string) Package {
 	t.Helper()
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, entry := range entries {
-		name := filepath.Join(dir, entry.Name())
-		if filepath.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
-			continue
-		}
-		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments)
-		if err != nil {
-			t.Fatal(err)
-		}
-		p = append(p, file)
-	}
-	return p
+	return Package(members.Parse(t, dir))
 }
 
 // nodes returns the package's syntax nodes of one type.
