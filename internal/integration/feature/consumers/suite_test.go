@@ -52,6 +52,7 @@ func testEngine[Tx any](t *testing.T, e engine[Tx]) {
 		"set gives each its own outcome":  (*suite[Tx]).testMixedSet,
 		"set skips held keys":             (*suite[Tx]).testSetSkipsHeldKeys,
 		"set has each event's middleware": (*suite[Tx]).testSetMiddleware,
+		"set shares every header":         (*suite[Tx]).testSetSharesEveryHeader,
 		"set that times out is split up":  (*suite[Tx]).testSetTimesOut,
 
 		"versions are parked and replayed together": (*suite[Tx]).testVersionsAreOneUnit,
