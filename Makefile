@@ -68,9 +68,10 @@ test-faults: testdeps ## inject random faults while processing many events (RUN=
 		-events $(or $(EVENTS),350000) -seed $(or $(SEED),$$(date +%s))
 
 # Without SEED, the seeds start at the current time, so each run tries new plans.
+# It runs in the package's directory, where go test also shows what a passing run never reached.
 .PHONY: simulate
 simulate: ## check the guarantees under random plans, in simulated time (PLANS=jobs SEED=1 SEEDS=2000 FEATURES=set,-crash)
-	@cd internal/integration && go test -vet=off -tags synctests -count=1 -timeout 0 ./simulator \
+	@cd internal/integration/simulator && go test -vet=off -tags synctests -count=1 -timeout 0 \
 		-run 'TestSimulation/$(PLANS)' -seed $(or $(SEED),$$(date +%s)000) -seeds $(or $(SEEDS),100) -features '$(FEATURES)' $(SIMFLAGS)
 
 .PHONY: stress

@@ -203,6 +203,7 @@ func (w *world) command(s step) {
 		change = func(line string) (int, bool) { return w.interruptedChange(s, line) }
 	}
 	reported, ok := change(line)
+	w.reached.addCommand(s.Do, reported)
 
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -89,6 +89,7 @@ func (w *world) crowd(s step) {
 	if !w.simulated {
 		return
 	}
+	w.reached.add("crowd", s.With)
 	w.settle()
 	w.locked(func() {
 		w.concurrency, w.HandleTimeout = s.N, 2*time.Minute
@@ -300,14 +301,16 @@ func (w *world) awaitsSlowReplays(e *event) bool {
 }
 
 // mustPass runs a fixed plan.
-func mustPass(t *testing.T, s settings, steps ...step) {
+func mustPass(t *testing.T, s settings, steps ...step) *reached {
 	requireSynctests(t)
 	t.Parallel()
 	s.Replicas, s.Stores = max(1, s.Replicas), max(1, s.Stores)
 	s.OnFailure, s.Unknown = "park", "wait"
+	r := &reached{}
 	withWatchdog(t, func(t *testing.T) {
-		if f := run(t, onSQLite, plan{settings: s, steps: steps}); f != nil {
+		if f := run(t, onSQLite, plan{settings: s, steps: steps}, r); f != nil {
 			t.Errorf("the check %q fails: %s", f.check, f.reason)
 		}
 	})
+	return r
 }

@@ -42,7 +42,8 @@
 //     handler's tenant. The other checks hold even if it hides the handler's error.
 //   - forgotten: after a purge of the inbox and a rewind of the broker, the consumer parks the
 //     events whose records were deleted, and no newer ones.
-//   - resolved: after the repairs, every event is applied, discarded or ignored.
+//   - resolved: after the repairs, every event is applied, discarded or ignored. A second local
+//     consumer gets the events that it has snoozed.
 //
 // # Plans with stores
 //
@@ -92,6 +93,19 @@
 //   - run-once: one run with a time limit replaces the replicas, and must report work that it left.
 //   - rotation: a server rejects new logins, which the service must report until they work again.
 //   - move: on PostgreSQL, work is enqueued between a logical cut-over and the repair.
+//
+// # The API's alternatives
+//
+// Plans draw their entry points, options and marked errors from the tables in ways_test.go, and
+// their filters from filter_test.go. A test compares each table with the code. The filters select
+// nothing, so the check command requires that a command with one of them changes no row.
+//
+// # Features that a run never reached
+//
+// After its last seed, each family prints those of its features that never took effect. A fault
+// takes effect when a handler meets it, and a command when it changes a row. The seeds of
+// make check reach only some features, so pass the names of those that your change concerns to
+// make simulate, in FEATURES. Only PostgreSQL reaches move, and only pgx reaches QueueVersions.
 //
 // # The failure sweep
 //

@@ -5,8 +5,6 @@ import (
 	"time"
 )
 
-var erasurePlans = family{"erasure", erasureFeatures, chooser.erasurePlan}
-
 // erasureFeatures is like features, for plans with erasure.
 var erasureFeatures = map[string]int{
 	"local": 25, "independent": 30, "replicas": 25, "stores": 20, "load": 25, "delays": 20,

@@ -269,9 +269,12 @@ func (h erasureHandlers) receive(ctx context.Context, tx *sql.Tx, marker string)
 			h.w.fail("erased", "a handler received %s", marker)
 		}
 	})
-	switch err := errors.New("refused " + marker); {
-	case fault == "" || h.w.repaired.Load():
+	if fault == "" || h.w.repaired.Load() {
 		return nil
+	}
+
+	h.w.reached.add(fault)
+	switch err := errors.New("refused " + marker); {
 	case fault == "fail":
 		return err
 	case fault == "permanent":

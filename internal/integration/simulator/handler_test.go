@@ -51,6 +51,10 @@ func (w *world) beginCall(ctx context.Context, r *replica, c *handlerCall) {
 		w.checkTenant(ctx, "a set", "")
 	}
 
+	if len(c.delivered) > 1 {
+		w.reached.add("set")
+	}
+
 	for _, d := range c.delivered {
 		e := w.events[d.Event.N]
 		w.checkTenant(d.Context, e, tenantOf(d.Event.N))
@@ -62,6 +66,7 @@ func (w *world) beginCall(ctx context.Context, r *replica, c *handlerCall) {
 		if own == "" || e.isStray {
 			continue
 		}
+		w.reached.add(own)
 		w.checkRetry(e)
 		e.failures++
 		e.refused = e.refused || own == "permanent"
@@ -166,6 +171,7 @@ func (w *world) work(ctx context.Context, r *replica, c *handlerCall) error {
 		return errLost
 	}
 	if w.Deaf && c.fault == "hang" && ctx.Err() != nil {
+		w.reached.add("deaf")
 		w.endCall(ctx, c, ctx.Err()) // the checks treat the handler as if it had returned
 		if w.slowSQL != "" {
 			_ = c.tx.exec(context.WithoutCancel(ctx), w.slowSQL)

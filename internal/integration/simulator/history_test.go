@@ -64,6 +64,8 @@ type event struct {
 	fault         string
 	refusal       string   // how the transport refuses it
 	refusals      int      // how often it has
+	wasSnoozed    bool     // by the second consumer
+	wasAccepted   bool     // by the second consumer
 	failures      int      // the calls of its handler that met a fault
 	refused       bool     // one of those faults was a permanent error
 	cancellations int      // those of the failures in which the handler was cancelled

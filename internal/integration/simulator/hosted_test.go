@@ -45,6 +45,8 @@ func (w *world) perform(s step) {
 		w.rotateCredentials(work, s)
 	case "move":
 		w.moveData(work)
+	case "filter":
+		w.selectNothing(s)
 	default:
 		w.workload.do(s)
 	}
@@ -201,6 +203,7 @@ func (w *world) moveData(work hostedWorkload) {
 	if w.databases[0].url == "" { // only PostgreSQL keeps its counters apart from the tables
 		return
 	}
+	w.reached.add("move")
 	write := func() {
 		for _, key := range []string{"a", "b", "healthy"} {
 			work.addWork(key)

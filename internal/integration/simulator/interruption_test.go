@@ -40,8 +40,10 @@ func (w *world) interruptedChange(s step, command string) (rows int, ok bool) {
 			return
 		}
 		if s.With == "kill" && w.simulated { // in real time, the keys would wait for too long
+			w.reached.add("kill")
 			r.crash()
 		}
+		w.reached.add("interrupt")
 		interrupt()
 	}
 	rows, err := w.changeAs(ctx, r, command)

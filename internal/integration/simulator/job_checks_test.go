@@ -70,7 +70,7 @@ func (w *jobWorld) checkStart(c *call, info jobs.Info) {
 		w.fail("once", "%v runs, although its transaction has not committed", j)
 	case j.duplicate && j.unique() != "pending": // which runs if its twin has started meanwhile
 		w.fail("unique", "%v runs, although it was reported as a duplicate", j)
-	case !j.duplicate && (info.ID != j.id || info.Header("by") != j.By):
+	case !j.duplicate && (info.ID != j.id || info.Header("by") != j.header):
 		w.fail("kept", "%v has lost its id or its header", j)
 	case !limited || time.Until(deadline) > c.timeout ||
 		w.simulated && time.Until(deadline) < c.timeout-slack:

@@ -93,6 +93,7 @@ func (w *jobWorld) jobCommand(s step) {
 	}
 
 	reported, ok := w.change(line)
+	w.reached.addCommand(s.Do, reported)
 
 	w.mu.Lock()
 	defer w.mu.Unlock()

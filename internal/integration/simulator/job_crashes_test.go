@@ -20,7 +20,7 @@ func TestJobThatKillsItsProcessesIsNamed(t *testing.T) {
 				steps: []step{{Do: "watch crashes", Kind: kind, Key: "a"}},
 			}
 			withWatchdog(t, func(t *testing.T) {
-				if f := run(t, jobsOnSQLite, p); f != nil {
+				if f := run(t, jobsOnSQLite, p, &reached{}); f != nil {
 					t.Errorf("the plan fails the check %q: %s", f.check, f.reason)
 				}
 			})

@@ -61,6 +61,7 @@ func (w *jobWorld) attempt(
 	}
 	j.id, j.started = info.ID, c.started
 	w.calls, w.troubled = append(w.calls, c), w.troubled || c.fault != ""
+	w.reached.add(c.fault)
 	w.noteBusy(j)
 	w.mu.Unlock()
 	err = errBroken // if run panics
@@ -248,6 +249,7 @@ func (w *jobWorld) onDead(ctx context.Context, a *app, tx any, t task, death job
 	w.checkMiddleware(tx, j, j.tenant)
 	j.hookCalls++
 	fails, answers := j.with == "hook" && j.hookCalls%2 == 1, w.Answers && j.Kind == "finish"
+	w.reached.addWhere(map[string]bool{"hooks": true, "answers": answers})
 	if fails || j.unsure {
 		j.due = latest(j.due, time.Now().Add(time.Minute))
 	}

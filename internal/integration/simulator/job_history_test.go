@@ -27,10 +27,15 @@ type job struct {
 	tenant      string // in the context of its enqueue
 	id          outbox.ID
 	with, fault string
-	window      time.Time // of the kind period
-	parent      *job      // whose handler enqueued it
-	duplicate   bool      // as the enqueue reported
-	contested   bool      // it was stored beside a twin, so a runner may have to admit it
+	via         string // as in its step
+	header      string // the value of the header by
+	chosenID    outbox.ID
+	at          time.Time     // that its enqueue asks for
+	delay       time.Duration // from its enqueue until at
+	window      time.Time     // of the kind period
+	parent      *job          // whose handler enqueued it
+	duplicate   bool          // as the enqueue reported
+	contested   bool          // it was stored beside a twin, so a runner may have to admit it
 	row         jobs.Status
 
 	began, committed moment // the enqueue

@@ -55,15 +55,23 @@ func (c chooser) jobPlan() plan {
 	return p
 }
 
+// A plan without the features workers, attempts and ttl seldom comes near these limits.
+const (
+	usualWorkers  = 8
+	usualAttempts = 20
+	usualTTL      = 24 * time.Hour
+)
+
 func (c chooser) jobSettings() *jobSettings {
 	s := &jobSettings{
-		Workers: cmp.Or(option(c, "workers", 1, 2, 3), 8), Limit: option(c, "limit", 1, 2, 3),
+		Workers:       cmp.Or(option(c, "workers", 1, 2, 3), usualWorkers),
+		Limit:         option(c, "limit", 1, 2, 3),
 		Rate:          option(c, "rate", 5, 10),
-		Attempts:      cmp.Or(option(c, "attempts", 1, 2, 3, 5), 20),
+		Attempts:      cmp.Or(option(c, "attempts", 1, 2, 3, 5), usualAttempts),
 		Backoff:       pick(c, 4*time.Second, 4*time.Second, time.Minute),
 		Work:          option(c, "latency", 250*time.Millisecond, 3*time.Second),
 		DeadRetention: option(c, "retention", 40*time.Second),
-		TTL:           cmp.Or(option(c, "ttl", 10*time.Second, 40*time.Second), 24*time.Hour),
+		TTL:           cmp.Or(option(c, "ttl", 10*time.Second, 40*time.Second), usualTTL),
 		Missed:        option(c, "schedule", "last", "all", "skip"),
 		Hooks:         c.has["hooks"], Answers: c.has["answers"],
 		Atomically: c.has["atomically"], Wakeups: c.has["wakeups"],

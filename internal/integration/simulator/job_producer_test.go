@@ -53,29 +53,38 @@ func (w *jobWorld) newJob(s step, parent *job) (*job, []jobs.Option) {
 			j.earliest = earlier(j.earliest, twin.earliest)
 		}
 	}
-	options := []jobs.Option{when, jobs.WithHeader("by", j.By)}
+
+	names := []string{"jobs.WithHeader"}
 	switch s.With {
 	case "high", "low":
-		options = append(options, jobs.WithPriority(s.With))
+		names = append(names, "jobs.WithPriority")
 	case "retain":
-		options = append(options, jobs.Retain(retention))
+		names = append(names, "jobs.Retain")
 	}
-	return j, options
+	if s.Via == "jobs.KeepTwinTime" {
+		names = append(names, s.Via)
+	}
+	return j, append(optionsOf(w.world, jobOptions, j, names...), when)
 }
 
 // describe returns the job that a step asks for, and the option for its due time.
 func (w *jobWorld) describe(s step) (*job, jobs.Option) {
-	j := &job{Kind: s.Kind, By: s.Key, with: s.With, fault: s.Fault}
-	at := time.Now().Add(w.scaled(s.For))
-	j.due = latest(at, time.Now())
+	j := &job{Kind: s.Kind, By: s.Key, with: s.With, fault: s.Fault, via: s.Via, header: s.Key}
+	j.delay = w.scaled(s.For)
+	j.at = time.Now().Add(j.delay)
+	j.due = latest(j.at, time.Now())
 	if s.For > 0 {
-		j.earliest = at
+		j.earliest = j.at
 	}
 	if s.Kind == "period" {
-		j.window = at.Truncate(window)
-		return j, jobs.At(at)
+		j.window = j.at.Truncate(window)
 	}
-	return j, jobs.After(w.scaled(s.For))
+
+	name := "jobs.After"
+	if s.Kind == "period" || s.Via == "jobs.At" {
+		name = "jobs.At"
+	}
+	return j, optionsOf(w.world, jobOptions, j, name)[0]
 }
 
 func earlier(a, b time.Time) time.Time {
@@ -92,7 +101,8 @@ func (w *jobWorld) enqueued(ctx context.Context, tx any, j *job, ref jobs.Ref) e
 	})
 	return w.insert(ctx, tx, func() {
 		j.committed = w.now()
-		if waitingTwin != nil && j.unique() != "period" && !waitingTwin.unsure {
+		bringsForward := j.unique() != "period" && j.via != "jobs.KeepTwinTime"
+		if waitingTwin != nil && bringsForward && !waitingTwin.unsure {
 			waitingTwin.due = earlier(waitingTwin.due, j.due)
 		}
 	})
@@ -153,9 +163,20 @@ func (w *jobWorld) enqueueMany(ctx context.Context, a *app, tx any, s step) erro
 		if i == 2 {
 			s.Fault = ""
 		}
-		all[i], options = w.newJob(s, nil)
+		one := s
+		if s.Via == "several-keys" {
+			one.Key = []string{s.Key, "c", "a", "b"}[i%4]
+			w.reached.add(s.Via)
+		}
+		all[i], options = w.newJob(one, nil)
 		w.locked(func() { all[i].began, tasks[i] = all[0].began, all[i].task })
 	}
+	w.locked(func() {
+		for _, j := range all { // all jobs get the options of the last
+			j.header = all[len(all)-1].header
+		}
+	})
+
 	refs, err := jobs.EnqueueMany(ctx, a.store, tx, tasks, options...)
 	for i, ref := range refs {
 		err = errors.Join(err, w.enqueued(ctx, tx, all[i], ref))
@@ -168,7 +189,8 @@ func (w *jobWorld) enqueueTwice(ctx context.Context, tx any, s step) error {
 	id := uuid.New()
 	for _, want := range []jobs.Ref{{ID: id}, {ID: id, Duplicate: true}} {
 		j, options := w.newJob(s, nil)
-		options = append(options, jobs.WithID(id))
+		w.locked(func() { j.chosenID = id })
+		options = append(options, optionsOf(w.world, jobOptions, j, "jobs.WithID")...)
 		ref, err := jobs.Enqueue(ctx, w.operator.store, tx, j.task, options...)
 		if err == nil && ref != want {
 			w.locked(func() { w.fail("unique", "%v was enqueued as %v, want %v", j, ref, want) })
@@ -243,6 +265,7 @@ func (w *jobWorld) changeInTx(ctx context.Context, tx any, s step) (err error) {
 		return err
 	}
 	return w.insert(ctx, tx, func() {
+		w.reached.addWhere(map[string]bool{s.Do: len(selected) > 0})
 		if w.simulated && got != want {
 			w.fail("command", "%s matched %+v, want %+v: %v", s.Do, got, want, selected)
 		}

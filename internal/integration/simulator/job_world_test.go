@@ -111,6 +111,7 @@ func (w *jobWorld) do(s step) {
 		w.watchCrashes(s)
 	case "watch":
 		if w.simulated {
+			w.reached.addWhere(map[string]bool{"watch": true, "crowd": s.N > 0})
 			w.watchJob(s)
 		}
 	default:

@@ -9,12 +9,12 @@ import (
 )
 
 // middlewareFeatures is like features, for the middleware that a service gives to Store.Use.
-var middlewareFeatures = map[string]int{"middleware": 50, "hiding": 40}
+var middlewareFeatures = map[string]int{"store-middleware": 50, "hiding": 40}
 
 // addMiddleware leaves out plans whose load needs full sets. With middleware, a set has only one
 // tenant, and most events have a tenant of their own.
 func (c chooser) addMiddleware(p plan) plan {
-	p.StoreMiddleware = c.has["middleware"] && !p.formsSets()
+	p.StoreMiddleware = c.has["store-middleware"] && !p.formsSets()
 	p.HidesErrors = p.StoreMiddleware && c.has["hiding"]
 	return p
 }

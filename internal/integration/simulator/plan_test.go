@@ -64,6 +64,7 @@ type step struct {
 	Key      string
 	Kind     string // of a job or an endpoint
 	With     string // a variation of a command or a step with jobs, or of a broker's refusal
+	Via      string // a way of ways_test.go in place of the usual one, or a filter
 	N        int    // a number of events, or the index of a replica, store or listed message
 	Healthy  int    // the events before the one that has the fault
 	Commit   int    // of a command, before which the command is interrupted
@@ -219,7 +220,7 @@ func (c chooser) episode(s settings) (steps []step) {
 			first.Versions, first.Mixed = first.Versions.one(), false
 			first.With = "fail"
 			if !s.Local { // the consumer would never see a fault of the event
-				first.Fault, first.With = "", pick(c, "fail", "permanent")
+				first.Fault, first.With = "", pick(c, "fail", "outbox.Permanent")
 			}
 		}
 		add(first)

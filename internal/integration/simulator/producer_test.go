@@ -30,7 +30,8 @@ func (w *world) amend(s step) {
 			return db.begin(ctx)
 		}
 	}
-	delay := step{Do: "delay", Versions: s.Versions, Fault: s.Fault, For: 20 * time.Second}
+	delay := step{Do: "delay", Versions: s.Versions, Fault: s.Fault, Via: s.Via}
+	delay.For = 20 * time.Second
 	original := w.postIn(beginOriginal, delay, nil)
 	w.locked(func() { original.left = true }) // the correction may take its place
 	if w.pass(tick) {
@@ -104,22 +105,29 @@ func (w *world) newEvent(s step, original *event) (*event, func(beginner) openEn
 	if original != nil {
 		e.fate = original.fate
 	}
-	options := []outbox.EnqueueOption{outbox.WithID(e.id)}
+	optionNames := []string{"outbox.WithID"}
 	e.due = time.Now()
 	if s.Do == "delay" {
-		e.due, options = e.due.Add(w.scaled(s.For)), append(options, outbox.After(w.scaled(s.For)))
+		e.due = e.due.Add(w.scaled(s.For))
+		optionNames = append(optionNames, cmp.Or(s.Via, "outbox.After"))
 	}
 	w.locked(func() { w.add(e, original) })
+
+	ctx := withTenant(w.t.Context(), tenantOf(int64(e.n)))
+	if s.Via == "outbox.WithHeader" && tenantOf(int64(e.n)) != "" {
+		ctx, optionNames = w.t.Context(), append(optionNames, s.Via)
+	}
+	options := optionsOf(w, eventOptions, e, optionNames...)
+
 	var things []thing
 	for _, t := range types {
 		if e.versions&versions(t.Version) != 0 {
 			things = append(things, thing{
-				version: t.Version, strict: w.Strict, isStray: e.isStray,
+				version: t.Version, strict: w.Strict, isStray: e.isStray, via: s.Via,
 				Entity: e.key, N: int64(e.n),
 			})
 		}
 	}
-	ctx := withTenant(w.t.Context(), tenantOf(int64(e.n)))
 	return e, func(begin beginner) openEnqueue {
 		tx, err := begin(e.lane.store, ctx)
 		if err != nil {

@@ -74,7 +74,13 @@ func newBystander[Tx any](w *world, s inbox.Store[Tx], c inbox.Config) *inbox.In
 	routes := map[string]inbox.Route[Tx]{}
 	for _, t := range types {
 		routes[t.String()] = func(_ context.Context, _ Tx, m *outbox.Message) error {
-			return w.refusalOf(m)
+			err := w.refusalOf(m)
+			w.locked(func() {
+				if e := w.eventOf(m.Payload); e != nil {
+					e.wasAccepted = e.wasAccepted || err == nil
+				}
+			})
+			return err
 		}
 	}
 	return inbox.New(bystander, s, routes).
@@ -90,9 +96,19 @@ func (w *world) refusalOf(m *outbox.Message) error {
 		return nil
 	}
 	e.refusals++
-	if e.refusal != "permanent" {
+	w.reached.add("refusals", e.refusal)
+	if e.refusal == "fail" {
 		return errRefused
 	}
-	e.left = e.left || !w.isStrict(e) // the relay goes on before it has stored the dead letter
-	return outbox.Permanent(errRefused)
+
+	// The relay goes on before it has stored the dead letter.
+	e.left = e.left || e.refusal == "outbox.Permanent" && !w.isStrict(e)
+	e.wasSnoozed = e.wasSnoozed || e.refusal == "inbox.Snooze"
+	return refusals[e.refusal](w.scaled(snoozeDelay))
+}
+
+// awaitsBystander reports whether the second consumer has snoozed the event, and is still owed it.
+func (e *event) awaitsBystander() bool {
+	mayBeGone := e.doomed || e.discarded || e.corrected || e.mayBePurged || e.freed
+	return e.wasSnoozed && !e.wasAccepted && !mayBeGone
 }

@@ -72,6 +72,7 @@ func TestServersMySQL(t *testing.T) {
 // mostly wait, so the server's connections limit how many run at once, and -parallel does not.
 func inRealTime(t *testing.T, plans family, divisor uint64, e engine) {
 	t.Parallel()
+	r := reportUnreached(t, plans)
 	var running sync.WaitGroup
 	defer running.Wait()
 	slots := make(chan struct{}, 4)
@@ -79,12 +80,12 @@ func inRealTime(t *testing.T, plans family, divisor uint64, e engine) {
 		slots <- struct{}{}
 		running.Go(func() {
 			defer func() { <-slots }()
-			t.Run(fmt.Sprint(seed), func(t *testing.T) { runOnServer(t, plans, e, seed) })
+			t.Run(fmt.Sprint(seed), func(t *testing.T) { runOnServer(t, plans, e, seed, r) })
 		})
 	}
 }
 
-func runOnServer(t *testing.T, plans family, e engine, seed uint64) {
+func runOnServer(t *testing.T, plans family, e engine, seed uint64, r *reached) {
 	p := plans.planOf(t, seed)
 	p.Stores = min(p.Stores, 2) // a server's connections are limited
 	defer func() {
@@ -92,7 +93,7 @@ func runOnServer(t *testing.T, plans family, e engine, seed uint64) {
 			t.Logf("the plan of seed %d: %v", seed, p)
 		}
 	}()
-	if f := run(t, e, p); f != nil {
+	if f := run(t, e, p, r); f != nil {
 		t.Errorf("seed %d fails the check %q: %s", seed, f.check, f.reason)
 	}
 }
@@ -195,8 +196,12 @@ func (s pgxStore) begin(ctx context.Context) (dbTx, error) {
 func (s pgxStore) enqueue(
 	ctx context.Context, tx dbTx, things []thing, o ...outbox.EnqueueOption,
 ) error {
-	_, err := s.EnqueueVersions(ctx, tx.(pgxTx).Tx, asEvents[postgres.Event](things), o...)
-	return err
+	name := "EnqueueVersions"
+	if pgxEntryPoints[things[0].via] != nil {
+		name = things[0].via
+	}
+	s.w.reached.add(name)
+	return pgxEntryPoints[name](ctx, s.Store, tx.(pgxTx).Tx, asEvents[postgres.Event](things), o)
 }
 
 type databaseSQLStore struct {

@@ -33,7 +33,7 @@ func (w *world) settle() {
 							versions(row.Version)&r.release == 0
 					}
 				}
-				if !w.ended(e) || len(e.rows) > 0 || e.inOutbox {
+				if !w.ended(e) || len(e.rows) > 0 || e.inOutbox || e.awaitsBystander() {
 					left = append(left, fmt.Sprint(e, " listed as ", e.rows))
 					unknown = unknown ||
 						e.unknown() && (w.Unknown != "ignore" || e.left || e.failures > 0) ||

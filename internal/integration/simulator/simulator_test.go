@@ -4,7 +4,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"maps"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -34,52 +33,6 @@ func defaultSeeds() uint64 {
 	return tier.Size[uint64](12, 48)
 }
 
-// family is a kind of plan.
-type family struct {
-	name     string
-	features map[string]int
-	choose   func(chooser) plan
-}
-
-var (
-	eventPlans = family{"events", features, chooser.eventPlan}
-	jobPlans   = family{"jobs", jobFeatures, chooser.jobPlan}
-)
-
-// planOf returns the plan of a seed, with those features of the family that the flags ask for.
-func (f family) planOf(t *testing.T, seed uint64) plan {
-	has := map[string]bool{}
-	for _, word := range strings.FieldsFunc(*forced, func(r rune) bool { return r == ',' }) {
-		name, lacks := strings.CutPrefix(word, "-")
-		if features[name]+jobFeatures[name]+erasureFeatures[name]+hostedFeatures[name]+
-			crowdFeatures[name]+emitFeatures[name]+interruptionFeatures[name]+
-			housekeepingFeatures[name]+snoozeFeatures[name]+middlewareFeatures[name] == 0 {
-			t.Fatalf("unknown feature %q; plans with %s have %v and %v", name, f.name,
-				slices.Sorted(maps.Keys(f.features)), slices.Sorted(maps.Keys(hostedFeatures)))
-		}
-		has[name] = !lacks
-	}
-	p := f.choose(newChooser(seed, f.features, has))
-	if f.name == eventPlans.name {
-		p = newChooser(seed<<8, snoozeFeatures, has).addSnoozes(p)
-	}
-	if f.name != erasurePlans.name {
-		p = newChooser(seed<<24, middlewareFeatures, has).addMiddleware(p)
-	}
-	if f.name == eventPlans.name || f.name == jobPlans.name {
-		p = newChooser(^seed, hostedFeatures, has).addHosted(p)
-	}
-	if f.name == eventPlans.name || f.name == storePlans.name {
-		p = newChooser(^seed<<16, emitFeatures, has).addEmits(p)
-		p = newChooser(seed<<32, crowdFeatures, has).addCrowd(p)
-	}
-	if f.name == eventPlans.name {
-		p = newChooser(^seed<<32, interruptionFeatures, has).addInterruptions(p)
-		p = newChooser(seed<<48, housekeepingFeatures, has).addHousekeeping(p)
-	}
-	return p
-}
-
 func requireSynctests(t *testing.T) {
 	if info, _ := debug.ReadBuildInfo(); !strings.Contains(info.String(), "synctests") {
 		t.Skip("without -tags synctests, the Kafka client's locks can stop the simulated clock")
@@ -99,11 +52,12 @@ func inSimulatedTime(t *testing.T, plans family, e engine) {
 	if plans.name == storePlans.name { // these plans are longer
 		n = (n + 2) / 3
 	}
+	r := reportUnreached(t, plans)
 	for seed := *firstSeed; seed < *firstSeed+n; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			try := func(p plan) (f *failure) {
-				withWatchdog(t, func(t *testing.T) { f = run(t, e, p) })
+				withWatchdog(t, func(t *testing.T) { f = run(t, e, p, r) })
 				return f
 			}
 			p := plans.planOf(t, seed)

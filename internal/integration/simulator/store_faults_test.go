@@ -9,9 +9,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 
-// storePlans are plans with events, in which single stores also fail or change in the list.
-var storePlans = family{"stores", features, chooser.storePlan}
-
 var storeFaults = []string{"unlisted", "suspended", "unreachable", "read-only"}
 
 func (c chooser) storePlan() plan {

@@ -31,6 +31,7 @@ type thing struct {
 	markers
 	version int
 	strict  bool
+	via     string // as in its step
 	Entity  string `json:"entity"`
 	N       int64  `json:"n"`
 }

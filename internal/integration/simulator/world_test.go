@@ -38,6 +38,7 @@ type world struct {
 	engine
 	settings
 	workload   workload
+	reached    *reached
 	log        *slog.Logger
 	ctx        context.Context // ends with the run, or with its first failure
 	end        context.CancelFunc
@@ -112,10 +113,11 @@ func (w *world) scaled(d time.Duration) time.Duration {
 // pass lets a duration of the plan pass, and reports whether the run goes on.
 func (w *world) pass(d time.Duration) bool { return simulate.Sleep(w.ctx, w.scaled(d)) == nil }
 
-// run runs a plan, and returns nil if it passes all checks.
-func run(t *testing.T, e engine, p plan) *failure {
+// run runs a plan, and returns nil if it passes all checks. It adds the plan's features to r
+// as they take effect.
+func run(t *testing.T, e engine, p plan, r *reached) *failure {
 	w := &world{
-		t: t, engine: e, settings: p.settings, alerts: readAlerts(t),
+		t: t, engine: e, settings: p.settings, reached: r, alerts: readAlerts(t),
 		enqueueing: make(chan struct{}, 1), replicas: make([]*replica, p.Replicas),
 		lanes: map[string]*lane{}, open: map[dbTx]*transaction{},
 		isolated: map[outbox.ID]bool{}, broken: map[string]string{},
@@ -134,10 +136,12 @@ func run(t *testing.T, e engine, p plan) *failure {
 		w.workload = newErasureWorld(w)
 	}
 	w.workload.setUp()
+	r.addSettings(p)
 	for _, s := range p.steps {
 		if w.ctx.Err() == nil {
 			w.log.Debug("step", "step", s)
 			w.perform(s)
+			r.addStep(s)
 			w.pass(s.Then)
 		}
 	}
@@ -224,6 +228,7 @@ func (w *world) do(s step) {
 		if parked := w.firstParked(s.Key); parked != nil {
 			s.Versions = parked.versions
 			w.post(s, parked)
+			w.reached.add("corrections")
 		}
 	case "amend":
 		w.amend(s)
@@ -259,6 +264,7 @@ func (w *world) do(s step) {
 		w.crowd(s)
 	case "watch":
 		if w.simulated {
+			w.reached.add("watch")
 			w.watch(s)
 		}
 	default:
