@@ -33,22 +33,30 @@ func (w *world) history(kind, key string) (entries []output, isComplete bool) {
 
 func (w *world) checkHistoryOfEvents(key string) {
 	applied := map[*event]bool{} // before the search
+	own := map[string]bool{}
+	noteRows := func(e *event) { // a copy from events replay --again is listed under another id
+		for _, row := range e.rows {
+			own[row.ID.String()] = e.key == key
+		}
+	}
 	w.locked(func() {
 		w.observeAll()
 		for _, e := range w.events {
 			applied[e] = e.applied()
+			noteRows(e)
 		}
 	})
 	entries, isComplete := w.history("event", key)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.observeAll()
-	own, last := map[string]bool{}, map[*lane]int{}
+	last := map[*lane]int{}
 	for _, e := range w.events {
 		if e.key != key || e.aborted {
 			continue
 		}
 		own[e.id.String()], own[e.published.String()] = true, true
+		noteRows(e)
 		at := slices.IndexFunc(entries, func(o output) bool { return o.ID == e.id.String() })
 		if at < 0 && applied[e] && isComplete && !e.mayBePurged {
 			w.fail("history", "history %s lacks %v", key, e)
