@@ -57,10 +57,10 @@ func (o *outer) ByPointer() int { return o.hidden }
 func TestMembersAreListed(t *testing.T) {
 	sample := Source(t, "internal/testutil/members/testdata/sample")
 	for want, got := range map[string][]string{
-		"Promoted Own":          Fields[outer](),
-		"ByPointer ByValue":     Methods[*outer](),
-		"Done failed Late Lost": sample.Constants("Result"),
-		"First Checked":         sample.Returning("Result"),
+		"Promoted Own":                 Fields[outer](),
+		"ByPointer ByValue":            Methods[*outer](),
+		"Done failed Late Lost Second": sample.Constants("Result"),
+		"First Checked InSecondFile":   sample.Returning("Result"),
 	} {
 		if !slices.Equal(got, strings.Fields(want)) {
 			t.Errorf("got the members %v, want %s", got, want)
