@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/members"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -205,7 +206,10 @@ func (w *jobWorld) runOnce(store jobs.Store, q jobs.Queue) jobs.Stats {
 	config := jobs.Config{Lease: time.Hour, Logger: slog.New(slog.DiscardHandler)}
 	runner, err := jobs.NewRunner(store, config, q)
 	w.must(err)
-	stats, err := runner.RunOnce(w.ctx)
+
+	ctx, cancel := context.WithTimeout(w.ctx, eventually.Patience) // a round may never be complete
+	defer cancel()
+	stats, err := runner.RunOnce(ctx)
 	w.must(err)
 	return stats
 }

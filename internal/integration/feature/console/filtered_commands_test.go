@@ -106,6 +106,15 @@ func TestEveryStateOfAJobHasACase(t *testing.T) {
 	}
 	function := source(t, "internal/upper/operation/states.go").all(`(?s)func JobStates(.*?)\n}`)
 	members.Cover(t, page{body: strings.Join(function, "")}.all(`"(\w+)"`), tested, nil)
+
+	var stored []string
+	for _, name := range members.Source(t, "internal/store/jobstore").Constants("State") {
+		stored = append(stored, strings.ToLower(name))
+	}
+	maps.DeleteFunc(tested, func(s string, _ criterion) bool { return !slices.Contains(stored, s) })
+	members.Cover(t, stored, tested, map[string]string{
+		"ended": "it lasts only until a runner has released the key, and no filter names it",
+	})
 }
 
 // flagCase is the arguments that apply one filter to a command.

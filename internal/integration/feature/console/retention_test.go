@@ -18,7 +18,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testutil/members"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 )
 
 func TestEveryLimitOfAgeDeletesOnlyItsOwnOldRows(t *testing.T) {
@@ -102,12 +101,16 @@ func checkJobRetentions(p *population) {
 		Type:  events.ReceiptSendV1{}.OutboxJob().Type,
 		RunTx: func(context.Context, any, jobs.Info, jobs.Args) (any, error) { return nil, nil },
 	}}}
+	config := jobs.Config{Lease: time.Hour} // it also bounds each call of the database
 	limits := []int{0, lowerLimit, upperLimit}
 	for _, dead := range limits {
 		for _, cancelled := range limits {
 			queue.DeadRetention = time.Duration(dead) * time.Hour
 			queue.CancelledRetention = time.Duration(cancelled) * time.Hour
-			jobstest.Drain(p.T, p.Store.(jobs.Store), queue)
+			runner, err := jobs.NewRunner(p.Store.(jobs.Store), config, queue)
+			p.must(err)
+			_, err = runner.RunOnce(p.Context())
+			p.must(err)
 
 			limitOf := map[string]int{"dead": dead, "cancelled": cmp.Or(cancelled, dead)}
 			isExpired := func(r row) bool {

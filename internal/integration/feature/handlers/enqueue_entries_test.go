@@ -8,6 +8,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
+	pgsql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
+	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
+	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -29,12 +33,20 @@ type entry struct {
 }
 
 // ofEveryCatalogue has the unexported methods by which the generated stores know their own events.
+// The interfaces are nil, because no store calls those methods.
 type ofEveryCatalogue struct {
-	strictPgx
-	strictDatabaseSQL
-	strictMySQL
-	strictSQLite
+	pgxEvent
+	databaseSQLEvent
+	mysqlEvent
+	sqliteEvent
 }
+
+type (
+	pgxEvent         = postgres.Event
+	databaseSQLEvent = pgsql.Event
+	mysqlEvent       = mysql.Event
+	sqliteEvent      = sqlite.Event
+)
 
 // newEntry returns an entry in the queue of the fixtures' job with a key, because the order of a
 // job's key applies within one queue.

@@ -127,7 +127,8 @@ func (r rivals) tryCommit(c *contest) error {
 	}
 
 	err := r.commit(c, r.shortestWait)
-	// These are a timeout and a deadlock. Without a time to wait, MariaDB may also report 1180.
+	// These are a timeout and a deadlock. With a timeout of 0, MariaDB may also report 1180 for the
+	// SKIP LOCKED of a unique job (MDEV-37347).
 	for _, gaveUp := range []string{"Error 1205", "Error 1213", "Error 1180"} {
 		if strings.Contains(fmt.Sprint(err), gaveUp) {
 			return nil

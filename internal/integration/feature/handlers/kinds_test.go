@@ -14,6 +14,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -257,7 +258,7 @@ func (w *world) completion() task {
 
 func (w *world) exec(statements ...string) {
 	w.Helper()
-	ctx, cancel := context.WithTimeout(w.Context(), 40*time.Second)
+	ctx, cancel := context.WithTimeout(w.Context(), eventually.Patience)
 	defer cancel()
 	for _, statement := range statements {
 		_, err := w.db.ExecContext(ctx, statement)
