@@ -24,8 +24,9 @@ func followsCommits(w *world) {
 	w.overtakeEach(w.ways().jobs, rivals, rivals.ways().jobs, w.takeJobs)
 }
 
-// overtakeEach has each way contest keys with itself, and with the first way. Each way gets every
-// position of the key and every kind of transaction, in combinations that differ between the ways.
+// overtakeEach has each way contest keys with itself, and with the first way, both in one queue and
+// in several. Each way gets every position of the key and every kind of transaction, in
+// combinations that differ between the ways.
 func (w *world) overtakeEach(own []way, r rivals, ofRivals []way, take func() []stored) {
 	transactions := w.transactions()
 	for turn, kind := range slices.Sorted(maps.Keys(transactions)) {
@@ -35,6 +36,10 @@ func (w *world) overtakeEach(own []way, r rivals, ofRivals []way, take func() []
 			contests := []*contest{
 				{key: uuid.New(), position: position, holder: y, rival: ofRivals[n]},
 				{key: uuid.New(), position: position, holder: y, rival: ofRivals[0]},
+				{
+					key: uuid.New(), position: position, holder: y, rival: ofRivals[0],
+					mixesQueues: true,
+				},
 			}
 
 			w.runContests(transactions[kind], r, contests)
@@ -51,6 +56,7 @@ type contest struct {
 	key           uuid.UUID
 	position      int // of the key in both calls
 	holder, rival way
+	mixesQueues   bool // the other entries of each call have types and queues of their own
 
 	held    enqueued
 	commits []enqueued // in their order
@@ -91,6 +97,9 @@ func (c *contest) enqueue(t tx, y way, side string) (enqueued, error) {
 	for n := range entries {
 		entries[n] = newEntry(uuid.New())
 		entries[n].name, entries[n].topic = side+".made", fmt.Sprint(side, n)
+		if c.mixesQueues && n != c.position {
+			entries[n].name, entries[n].queue = fmt.Sprint(side, ".other", n), fmt.Sprint(side, n)
+		}
 	}
 	entries[c.position].key = c.key
 
