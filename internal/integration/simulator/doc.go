@@ -105,7 +105,8 @@
 // After its last seed, each family prints those of its features that never took effect. A fault
 // takes effect when a handler meets it, and a command when it changes a row. The seeds of
 // make check reach only some features, so pass the names of those that your change concerns to
-// make simulate, in FEATURES. Only PostgreSQL reaches move, and only pgx reaches QueueVersions.
+// make simulate, in FEATURES. The tables that family_test.go names define the features. On SQLite,
+// move and QueueVersions are never reached, because they need PostgreSQL and pgx.
 //
 // # The failure sweep
 //

@@ -81,8 +81,8 @@ func (f family) featureNames() []string {
 	return slices.Sorted(maps.Keys(all))
 }
 
-// planOf returns the plan of a seed, with those features of the family that the flags ask for.
-func (f family) planOf(t *testing.T, seed uint64) plan {
+// forcedFeatures returns the features that the flag names, and whether plans have or lack each.
+func (f family) forcedFeatures(t *testing.T) map[string]bool {
 	has := map[string]bool{}
 	for _, word := range strings.FieldsFunc(*forced, func(r rune) bool { return r == ',' }) {
 		name, lacks := strings.CutPrefix(word, "-")
@@ -92,7 +92,11 @@ func (f family) planOf(t *testing.T, seed uint64) plan {
 		}
 		has[name] = !lacks
 	}
+	return has
+}
 
+// planOf returns the plan of a seed. The entries of has override the seed's choice of features.
+func (f family) planOf(seed uint64, has map[string]bool) plan {
 	p := f.choose(newChooser(seed, f.features, has))
 	for _, s := range f.stages {
 		p = s.add(newChooser(s.seed(seed), s.features, has), p)

@@ -72,6 +72,7 @@ func TestServersMySQL(t *testing.T) {
 // mostly wait, so the server's connections limit how many run at once, and -parallel does not.
 func inRealTime(t *testing.T, plans family, divisor uint64, e engine) {
 	t.Parallel()
+	has := plans.forcedFeatures(t)
 	r := reportUnreached(t, plans)
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -80,13 +81,13 @@ func inRealTime(t *testing.T, plans family, divisor uint64, e engine) {
 		slots <- struct{}{}
 		running.Go(func() {
 			defer func() { <-slots }()
-			t.Run(fmt.Sprint(seed), func(t *testing.T) { runOnServer(t, plans, e, seed, r) })
+			p := plans.planOf(seed, has)
+			t.Run(fmt.Sprint(seed), func(t *testing.T) { runOnServer(t, e, seed, p, r) })
 		})
 	}
 }
 
-func runOnServer(t *testing.T, plans family, e engine, seed uint64, r *reached) {
-	p := plans.planOf(t, seed)
+func runOnServer(t *testing.T, e engine, seed uint64, p plan, r *reached) {
 	p.Stores = min(p.Stores, 2) // a server's connections are limited
 	defer func() {
 		if t.Failed() {

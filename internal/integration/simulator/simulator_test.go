@@ -52,6 +52,7 @@ func inSimulatedTime(t *testing.T, plans family, e engine) {
 	if plans.name == storePlans.name { // these plans are longer
 		n = (n + 2) / 3
 	}
+	has := plans.forcedFeatures(t)
 	r := reportUnreached(t, plans)
 	for seed := *firstSeed; seed < *firstSeed+n; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -60,7 +61,7 @@ func inSimulatedTime(t *testing.T, plans family, e engine) {
 				withWatchdog(t, func(t *testing.T) { f = run(t, e, p, r) })
 				return f
 			}
-			p := plans.planOf(t, seed)
+			p := plans.planOf(seed, has)
 			if f := try(p); f != nil {
 				p, f = shorten(p, f, try)
 				t.Errorf("seed %d fails the check %q: %s\n\t%v\nTo repeat it: "+

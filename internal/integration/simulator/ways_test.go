@@ -2,6 +2,7 @@ package simulator
 
 import (
 	"context"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -147,12 +148,14 @@ func TestPlansHaveEveryWayOfTheAPI(t *testing.T) {
 	members.Cover(t, returning("jobs", "Option"), jobOptions, map[string]string{
 		"jobs.ForRequest": "the endpoints of the kind finish pass it",
 	})
-	members.Cover(t, slices.Concat(returning("outbox", "error"), returning("inbox", "error")),
-		refusals, map[string]string{
-			"outbox.Unreachable": "the real transports return it during the plans' outages",
-			"inbox.JoinSet":      "it marks no error; the handlers of plans with sets call it",
-			"inbox.DiscardHeld":  "it marks no error",
-		})
+	markers := slices.Concat(
+		returning("outbox", "error"), returning("inbox", "error"), returning("jobs", "error"))
+	members.Cover(t, markers, refusals, map[string]string{
+		"jobs.Snooze":        "it is no refusal; a job's handler returns it for the fault snooze",
+		"outbox.Unreachable": "the real transports return it during the plans' outages",
+		"inbox.JoinSet":      "it marks no error; the handlers of plans with sets call it",
+		"inbox.DiscardHeld":  "it marks no error",
+	})
 
 	// Only pgx's store has every method, because database/sql has no batches.
 	methods := slices.DeleteFunc(members.Methods[*postgres.Store](), func(name string) bool {
@@ -165,20 +168,41 @@ func TestPlansHaveEveryWayOfTheAPI(t *testing.T) {
 	})
 }
 
-func TestSeedsDrawEveryWay(t *testing.T) {
-	missing := map[string]int{}
-	for _, s := range []stage{eventWayStage, jobWayStage, eventFilterStage, jobFilterStage} {
-		maps.Copy(missing, s.features)
+// An entry of a table is of no use unless some plan has it. The usual ways need no feature, so this
+// test runs steps that use them. Every other way must be drawn for a step of some seed.
+func TestPlansUseEveryEntryOfTheTables(t *testing.T) {
+	used := mustPass(t, settings{Local: true, Release: v1},
+		step{Do: "delay", N: 1, Versions: v1, For: time.Second})
+	used.add("EnqueueVersions") // the other engines have no table, and use nothing else
+
+	usualJobs := plan{Stores: 1, Replicas: 1, jobs: newChooser(1, nil, nil).jobSettings()}
+	for _, with := range []string{"high", "retain", "id"} {
+		usualJobs.steps = append(usualJobs.steps,
+			step{Do: "enqueue", Kind: "plain", Key: "a", N: 1, With: with})
 	}
+	withWatchdog(t, func(t *testing.T) {
+		if f := run(t, jobsOnSQLite, usualJobs, used); f != nil {
+			t.Errorf("the check %q fails: %s", f.check, f.reason)
+		}
+	})
 
 	for seed := range uint64(300) {
-		events, jobs := eventPlans.planOf(t, seed), jobPlans.planOf(t, seed)
-		for _, s := range slices.Concat(events.steps, jobs.steps) {
-			delete(missing, s.Via)
-			delete(missing, s.With)
+		for _, f := range []family{eventPlans, jobPlans} {
+			for _, s := range f.planOf(seed, nil).steps {
+				used.add(s.Via, s.With)
+			}
 		}
 	}
-	if len(missing) > 0 {
-		t.Errorf("no plan has %v", slices.Sorted(maps.Keys(missing)))
+
+	for _, names := range []iter.Seq[string]{
+		maps.Keys(pgxEntryPoints), maps.Keys(eventOptions), maps.Keys(jobOptions),
+		maps.Keys(refusals), maps.Keys(filters),
+		maps.Keys(eventWayFeatures), maps.Keys(jobWayFeatures),
+	} {
+		for name := range names {
+			if !used.has(name) {
+				t.Errorf("no plan has %s; draw it in addEventWays or addJobWays", name)
+			}
+		}
 	}
 }

@@ -55,7 +55,8 @@ func Parse(t *testing.T, dir string) (p Package) {
 }
 
 // Constants returns the names of the constants of a type. A constant without a type or a value has
-// the type of the one before it, as in a list that uses iota.
+// the type of the one before it, as in a list that uses iota. Constants misses one whose type
+// follows only from its value, such as Last + 1.
 func (p Package) Constants(typeName string) (names []string) {
 	for _, block := range declarations[*ast.GenDecl](p) {
 		if block.Tok != token.CONST {
