@@ -142,6 +142,7 @@ var imports = []struct {
 		root + "/internal/testutil/"}},
 	{"internal/testutil/servicetest", []string{root + "/runtime/", contracts,
 		root + "/internal/testutil/"}},
+	{"internal/testutil/refdoc", []string{root + "/internal/testutil/members"}},
 	{"internal/testutil/storequeries", []string{root + "/gen/", root + "/internal/storedb"}},
 	{"internal/testutil/corpus", []string{"github.com/rogpeppe/go-internal/txtar"}}, // for tests
 }

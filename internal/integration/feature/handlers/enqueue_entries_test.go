@@ -48,6 +48,14 @@ type (
 	sqliteEvent      = sqlite.Event
 )
 
+// Without these uses, staticcheck reports the embedded fields.
+var (
+	_ pgxEvent         = entry{}.ofEveryCatalogue.pgxEvent
+	_ databaseSQLEvent = entry{}.ofEveryCatalogue.databaseSQLEvent
+	_ mysqlEvent       = entry{}.ofEveryCatalogue.mysqlEvent
+	_ sqliteEvent      = entry{}.ofEveryCatalogue.sqliteEvent
+)
+
 // newEntry returns an entry in the queue of the fixtures' job with a key, because the order of a
 // job's key applies within one queue.
 func newEntry(key uuid.UUID) entry {
