@@ -116,6 +116,10 @@ func (c *calendar) skip(d time.Duration) string {
 	return strings.Join(c.taken, " ")
 }
 
+// storedNow returns the time in whole seconds. Skip takes any other time for the real clock plus a
+// delay whenever the two are whole minutes apart, which happens once in each minute of a slow run.
+func storedNow() time.Time { return time.Now().Truncate(time.Second) }
+
 func onEachFamily(t *testing.T, test func(*calendar)) {
 	t.Parallel()
 	for _, engine := range []string{"stdlib", "mysql", "sqlite"} {
@@ -139,7 +143,7 @@ func TestSkipRunsEveryRenewalOfItsPeriod(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			onEachFamily(t, func(c *calendar) {
-				periodEnd := time.Now().Add(period)
+				periodEnd := storedNow().Add(period)
 				c.then = func(t tx, name string) error {
 					periodEnd = periodEnd.Add(period)
 					return c.plan(t, name, at(periodEnd))
@@ -155,7 +159,7 @@ func TestSkipRunsEveryRenewalOfItsPeriod(t *testing.T) {
 
 func TestSkipOrdersDelaysAndPointsInTime(t *testing.T) {
 	onEachFamily(t, func(c *calendar) {
-		today := time.Now()
+		today := storedNow()
 		c.start("10", jobs.After(10*day))
 		c.start("32", jobs.At(today.Add(32*day)))
 		c.start("50", jobs.After(50*day))
