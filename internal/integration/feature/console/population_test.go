@@ -191,7 +191,8 @@ func (p *population) addContents(contents map[uuid.UUID]string, query string) {
 	p.must(rows.Err())
 }
 
-// wantChanged checks that exactly the given rows differ from what was stored, and restores them.
+// wantChanged checks that the given rows, and no others, have been changed or deleted. It then
+// restores the tables for the next case.
 func (p *population) wantChanged(name string, want []row) {
 	p.Helper()
 	now := p.snapshot()
