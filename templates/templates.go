@@ -14,8 +14,8 @@
 // # Queries
 //
 // ENGINE/queries has all of an engine's statements. Those that insert a service's own rows go into
-// its queries.sql; package gen/sql lists them. The others are compiled into internal/storedb, for
-// the runtime's store.
+// its queries.sql; package gen/sql lists them. The others are compiled into
+// internal/runtime/store/tables, for the runtime's store.
 //
 // # Functions in SQL templates
 //
@@ -32,7 +32,7 @@
 //	version FEATURE        the version of the feature's tables
 //	function FEATURE NAME  the CREATE FUNCTION statement from the feature's first migration
 //	publication            the name of Debezium's publication
-//	lockKey NAME           the key of an advisory lock; storedb.Locks lists those of queries
+//	lockKey NAME           the key of an advisory lock; tables.Locks lists those of queries
 //	statement EDGE         the migration tool's marker at the "begin" or "end" of a statement that
 //	                       contains semicolons
 //

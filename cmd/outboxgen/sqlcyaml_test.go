@@ -40,7 +40,7 @@ func outboxdbDirs(t *testing.T, top string) []string {
 		if err == nil && d.IsDir() && (d.Name() == "testdata" || len(path) > 1 && path[0] == '.') {
 			return fs.SkipDir
 		}
-		isRuntimes := strings.HasPrefix(path, "internal/storedb/") // precompiled checks those
+		isRuntimes := strings.HasPrefix(path, "internal/runtime/store/tables/") // precompiled checks those
 		if err == nil && d.IsDir() && d.Name() == sql.Package && !isRuntimes {
 			dirs = append(dirs, path)
 		}

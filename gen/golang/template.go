@@ -167,7 +167,7 @@ func (h templateData) Parts() (parts []string) {
 	return parts
 }
 
-// Names returns the fields of a storedb.Names literal that are not empty.
+// Names returns the fields of a tables.Names literal that are not empty.
 func (h templateData) Names() (fields []string) {
 	n := sql.NamesOf(*h.Database)
 	for _, f := range [][2]string{

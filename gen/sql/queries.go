@@ -10,7 +10,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/internal/embedded"
-	"github.com/outboxgen/outboxgen/internal/storedb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/tables"
 )
 
 // queryFiles lists each engine's query templates in the order in which they are written.
@@ -88,8 +88,8 @@ func renderQueries(db catalogue.Database) (string, error) {
 	f := functions(db, "", Statement{})
 	delete(f, "service") // the runtime's statements serve every service
 	f["lockKey"] = func(name string) (string, error) {
-		if !slices.Contains(storedb.Locks, name) {
-			return "", fmt.Errorf("add the lock %q to storedb.Locks", name)
+		if !slices.Contains(tables.Locks, name) {
+			return "", fmt.Errorf("add the lock %q to tables.Locks", name)
 		}
 		return NamesOf(db).LockKey(name), nil
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/dialect"
 	"github.com/outboxgen/outboxgen/gen/internal/debezium"
 	"github.com/outboxgen/outboxgen/gen/internal/embedded"
-	"github.com/outboxgen/outboxgen/internal/storedb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/tables"
 )
 
 // The names of the files that sqlc compiles. They are in one directory.
@@ -120,8 +120,8 @@ func Copy(table string, from, to catalogue.Database) string {
 }
 
 // NamesOf returns the names that a database section puts into statements.
-func NamesOf(db catalogue.Database) storedb.Names {
-	return storedb.Names{
+func NamesOf(db catalogue.Database) tables.Names {
+	return tables.Names{
 		Schema: db.Schema, Outbox: db.Prefix, Inbox: db.PrefixOf("inbox"),
 		Jobs: db.PrefixOf("job"), Idempotency: db.PrefixOf("idempotency_key"),
 		Publication: debezium.NamesOf(db, "").Publication,

@@ -13,7 +13,7 @@ var layers = []struct{ name, packages string }{
 	{"base", `payload metrics tracing health outbox/storage internal`},
 	{"producer", `outbox inbox/inboxstore adapter binding cloudevents reconcile internal/incoming
 		internal/presence internal/contract internal/delivery internal/meminbox store
-		internal/store internal/declaration`},
+		internal/runtime/store internal/declaration`},
 	{"engines", `inbox jobs idempotency`},
 	{"delivery", `subscribe transport publish internal/upper/pausing internal/broker/report
 		internal/broker/codecs`},

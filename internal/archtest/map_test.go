@@ -12,13 +12,13 @@ var mapEntry = regexp.MustCompile(`(?m)^//   - (\S+) `)
 
 func TestMapListsEachInternalPackageOfTheRuntimeOnce(t *testing.T) {
 	listed := map[string]int{}
-	for _, name := range captures(mapEntry, readFiles(t, `^runtime/internal/doc\.go$`)) {
+	for _, name := range captures(mapEntry, readFiles(t, `^internal/runtime/doc\.go$`)) {
 		listed[name]++
 	}
 
 	var packages []string
-	for _, file := range findFiles(t, `^runtime/internal/.+/.+\.go$`) {
-		packages = append(packages, strings.TrimPrefix(path.Dir(file), "runtime/internal/"))
+	for _, file := range findFiles(t, `^internal/runtime/.+/.+\.go$`) {
+		packages = append(packages, strings.TrimPrefix(path.Dir(file), "internal/runtime/"))
 	}
 	if len(packages) == 0 {
 		t.Fatal("found no packages")
@@ -27,11 +27,11 @@ func TestMapListsEachInternalPackageOfTheRuntimeOnce(t *testing.T) {
 
 	for _, name := range slices.Compact(packages) {
 		if listed[name] != 1 {
-			t.Errorf("runtime/internal/doc.go lists %s %d times, want once", name, listed[name])
+			t.Errorf("internal/runtime/doc.go lists %s %d times, want once", name, listed[name])
 		}
 		delete(listed, name)
 	}
 	for name := range listed {
-		t.Errorf("runtime/internal/doc.go lists %s, which does not exist", name)
+		t.Errorf("internal/runtime/doc.go lists %s, which does not exist", name)
 	}
 }

@@ -14,10 +14,10 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/internal/store/wake"
-	"github.com/outboxgen/outboxgen/runtime/internal/declaration"
+	"github.com/outboxgen/outboxgen/internal/runtime/declaration"
+	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -141,10 +141,10 @@ func (s Set) Check() error {
 
 // Use is for generated code. It adds middleware to the store that has the doorbell.
 func Use[Tx any](
-	doorbell *storage.Doorbell,
+	bell *storage.Doorbell,
 	middleware func(ctx context.Context, tx Tx, next func(context.Context) error) error,
 ) {
-	(*wake.Bell)(doorbell).Use(
+	(*doorbell.Bell)(bell).Use(
 		func(ctx context.Context, tx any, next func(context.Context) error) error {
 			return middleware(ctx, tx.(Tx), next)
 		})

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/external"
+	"github.com/outboxgen/outboxgen/internal/runtime/external"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

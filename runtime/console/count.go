@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 )
 
 // maxListed is the largest count whose rows are identified individually.

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
+	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
 )
 
 const (

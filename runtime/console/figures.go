@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
+	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 )
 
 // countLimit is the number of rows beyond which the overview counts a state less often.

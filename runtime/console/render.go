@@ -16,12 +16,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/history"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/offline"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/history"
+	"github.com/outboxgen/outboxgen/internal/runtime/offline"
+	"github.com/outboxgen/outboxgen/internal/runtime/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

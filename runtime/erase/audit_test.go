@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/store/erasestore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
 )
 
 func TestPersonalNumbersAndTextsAreSearchedInReasons(t *testing.T) {

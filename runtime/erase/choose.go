@@ -3,8 +3,8 @@ package erase
 import (
 	"encoding/json"
 
-	"github.com/outboxgen/outboxgen/internal/store/erasestore"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // choose reports whether to erase a row. If a row with the id remains, it is added to the report.

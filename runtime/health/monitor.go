@@ -17,7 +17,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/waits"
+	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 )
 
 // Monitor watches the work that runs under its Context. The zero value is ready to use.

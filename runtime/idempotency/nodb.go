@@ -3,8 +3,8 @@ package idempotency
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/internal/store/keystore"
-	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
+	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
 )
 
 // memoryKeys keeps the keys of a store that has no database; see outboxtest.WithoutDatabase. It

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/framework"
-	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
+	"github.com/outboxgen/outboxgen/internal/runtime/framework"
+	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
 )
 
 // ServeCall implements framework.Endpoint for the gRPC and Connect interceptors.

@@ -1,6 +1,6 @@
 package inbox
 
-import "github.com/outboxgen/outboxgen/internal/store/inboxstore"
+import "github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 
 // Handler receives messages from subscribers, possibly concurrently. [Inbox] implements it. Its one
 // method has the signature of [Inbox.Handle].
@@ -20,7 +20,7 @@ const (
 
 // Config configures an inbox and its handling of failures. To list its fields, run:
 //
-//	go doc github.com/outboxgen/outboxgen/internal/store/inboxstore.Config
+//	go doc github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore.Config
 type Config = inboxstore.Config
 
 // Catalogue lists the events of a service that a release knows. [inboxstore.Catalogue] lists its

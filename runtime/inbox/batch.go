@@ -9,13 +9,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/internal/store/wake"
+	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
+	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
-	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
-	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -90,7 +90,7 @@ func (i *Inbox[Tx]) applyBatch(batch []*batchMember) {
 	cancel := share(batch)
 	defer cancel()
 	begun := sync.OnceFunc(func() { i.batches.connecting.Add(-1) })
-	writes := (*wake.Bell)(i.store.Doorbell()).Hold()
+	writes := (*doorbell.Bell)(i.store.Doorbell()).Hold()
 	defer func() {
 		writes.End(true) // even after a failure: a handler may have committed
 		begun()

@@ -8,16 +8,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/internal/store/wake"
+	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
+	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
+	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
+	"github.com/outboxgen/outboxgen/internal/runtime/env"
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
-	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
-	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
-	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
-	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -120,7 +120,7 @@ func (i *Inbox[Tx]) callRoute(
 	return explainTimeout(ctx, ctx.Err())
 }
 
-func (i *Inbox[Tx]) bell() *wake.Bell { return (*wake.Bell)(i.store.Doorbell()) }
+func (i *Inbox[Tx]) bell() *doorbell.Bell { return (*doorbell.Bell)(i.store.Doorbell()) }
 
 // handlerContext returns a context with which Store.Atomically joins tx on the consumer's behalf.
 func (i *Inbox[Tx]) handlerContext(

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/presence"
+	"github.com/outboxgen/outboxgen/internal/runtime/presence"
 )
 
 // Consumer returns the name under which the inbox records events.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
-	"github.com/outboxgen/outboxgen/runtime/internal/meminbox"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/meminbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/logs"
+	"github.com/outboxgen/outboxgen/internal/runtime/logs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

@@ -3,8 +3,8 @@ package inbox
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
-	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
+	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
+	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

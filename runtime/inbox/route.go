@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
+	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
-	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
-	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )

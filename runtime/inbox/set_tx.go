@@ -7,13 +7,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/internal/store/wake"
+	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
+	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
-	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 )
 
 // errExcluded rolls back a set that has claimed an event that it must not apply.
@@ -47,7 +47,7 @@ func (t *setTx[Tx]) claimAndCall() (err error) {
 	}
 	ctx, stop := t.stored.WhileUnchanged(ctx, rowsOf(t.members)...)
 	defer stop()
-	writes := (*wake.Bell)(t.store.Doorbell()).Hold()
+	writes := (*doorbell.Bell)(t.store.Doorbell()).Hold()
 	defer func() { writes.End(err == nil) }()
 	var tries enclosing.Tries
 	defer tries.End(false) // a handler may end the goroutine

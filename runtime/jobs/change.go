@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/store/wake"
-	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
-	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
+	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -208,7 +208,7 @@ func (c caller) change(ctx context.Context, t Target, f func(*record) error) (Ma
 		return Matched{}, err
 	}
 	if len(held) == 0 { // the job may have ended in a commit that the standby lacks
-		return Matched{}, (*wake.Bell)(c.doorbell).Barrier().WaitAtCommit(ctx, c.tx)
+		return Matched{}, (*doorbell.Bell)(c.doorbell).Barrier().WaitAtCommit(ctx, c.tx)
 	}
 	return c.apply(ctx, held, f)
 }

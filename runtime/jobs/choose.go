@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 )
 
 // These limits keep a claim short while it works through a backlog, because the next job of any

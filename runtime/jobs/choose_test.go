@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 )
 
 // changingQueue answers each read of candidates with its next page.

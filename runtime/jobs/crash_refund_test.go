@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 )
 
 // excusedJobs reports that every job has had its last attempt given back.

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/internal/store/wake"
-	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
-	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
+	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
+	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
+	"github.com/outboxgen/outboxgen/internal/runtime/env"
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/payload"
 	"github.com/outboxgen/outboxgen/runtime/tracing"
@@ -154,7 +154,7 @@ func (c caller) confirmDuplicates(ctx context.Context, refs ...Ref) error {
 	if !slices.ContainsFunc(refs, func(r Ref) bool { return r.Duplicate }) {
 		return nil
 	}
-	return (*wake.Bell)(c.doorbell).Barrier().WaitAtCommit(ctx, c.tx)
+	return (*doorbell.Bell)(c.doorbell).Barrier().WaitAtCommit(ctx, c.tx)
 }
 
 // caller is the transaction in which jobs are enqueued or changed.
@@ -184,7 +184,7 @@ func callerOf(ctx context.Context, store Store, tx any) (caller, error) {
 
 // wrote wakes the runners of queues, after the commit if the store runs the transaction.
 func (c caller) wrote(queues ...string) {
-	(*wake.Bell)(c.doorbell).Wrote(c.tx, wake.Wakeup{Queues: queues})
+	(*doorbell.Bell)(c.doorbell).Wrote(c.tx, doorbell.Wakeup{Queues: queues})
 }
 
 // draft is a valid job that has not been stored.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
+	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 )
 
 // The reasons, besides its timeout, for which a handler's context ends. See context.Cause.

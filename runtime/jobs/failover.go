@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/store/replication"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/internal/store/wake"
-	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/replication"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // spell records a time in which the database was unreachable, or refused writes. Leases cannot be
@@ -57,7 +57,7 @@ func (r *Runner) check(ctx context.Context) error {
 }
 
 func (r *Runner) barrier() *replication.Barrier {
-	return (*wake.Bell)(r.bell).Barrier()
+	return (*doorbell.Bell)(r.bell).Barrier()
 }
 
 // promptCommit is the duration up to which a commit is taken to have waited undisturbed.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/jobstore"
-	"github.com/outboxgen/outboxgen/runtime/internal/waits"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 )
 
 // holdCheckInterval is how often a runner looks for keys that should have been released. They exist

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/internal/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/runtime/internal/logs"
-	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
+	"github.com/outboxgen/outboxgen/internal/runtime/logs"
+	"github.com/outboxgen/outboxgen/internal/runtime/sizing"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

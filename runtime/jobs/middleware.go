@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/internal/store/wake"
-	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
-	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
+	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
+	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
+	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
 )
 
 // Call describes a call of a handler or an OnDead hook to middleware.
@@ -62,7 +62,7 @@ func (q *queue) callWithMiddleware(
 
 	joinable.Open(c.Tx)
 	defer func() { err = withoutLostAnswer(joinable, joinable.Finish(ctx, err)) }()
-	return (*wake.Bell)(q.r.store.Doorbell()).CallHandler(ctx, c.Tx, next)
+	return (*doorbell.Bell)(q.r.store.Doorbell()).CallHandler(ctx, c.Tx, next)
 }
 
 // lend calls the function of Complete or Checkpoint inside the store's middleware. The context has
@@ -71,7 +71,7 @@ func (a *Attempt) lend(ctx context.Context, tx any, f func() error) error {
 	if propagation.From(ctx) == nil {
 		ctx = propagation.Only(ctx, a.route.Type.Propagate, a.headers.Values)
 	}
-	bell := (*wake.Bell)(a.q.r.store.Doorbell())
+	bell := (*doorbell.Bell)(a.q.r.store.Doorbell())
 	return a.joinable.Lend(tx, func() error {
 		return bell.CallHandler(ctx, tx, func(context.Context) error { return f() })
 	})

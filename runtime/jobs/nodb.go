@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
+	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
 )
 
 // This file serves stores that have no database; see outboxtest.WithoutDatabase.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

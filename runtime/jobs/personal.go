@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/jobrows"
-	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
+	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
+	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
 )
 
 func init() {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/jobstore"
-	"github.com/outboxgen/outboxgen/runtime/internal/declaration"
+	"github.com/outboxgen/outboxgen/internal/runtime/declaration"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 )
 
 // Rate limits a queue to Jobs attempts in any period of length Per, across all runners. Attempts

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/jobstore"
-	"github.com/outboxgen/outboxgen/runtime/internal/jobrows"
+	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 )
 
 // sweepDead deletes the dead and cancelled jobs whose retention has passed, unless their hook has

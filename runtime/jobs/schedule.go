@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/cron"
-	"github.com/outboxgen/outboxgen/internal/metric"
-	"github.com/outboxgen/outboxgen/internal/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/store/wake"
-	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
+	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
+	"github.com/outboxgen/outboxgen/internal/runtime/env"
+	"github.com/outboxgen/outboxgen/internal/runtime/metric"
+	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 )
 
 // A schedule has three kinds of control row. Every release locks and advances schedule:NAME, up to
@@ -162,7 +162,7 @@ func (r *Runner) tick(ctx context.Context) error {
 			err = errors.Join(err, r.advance(ctx, s, rows, now))
 		}
 		if due {
-			(*wake.Bell)(r.store.Doorbell()).Ring(wake.Wakeup{Queues: []string{s.t.Queue}})
+			(*doorbell.Bell)(r.store.Doorbell()).Ring(doorbell.Wakeup{Queues: []string{s.t.Queue}})
 		}
 		if o := r.config.Observer; o != nil && !s.next.IsZero() {
 			o.Observe(metric.NextTick.With(float64(s.next.Unix()), s.t.String()))

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/erasestore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
+	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/runtime/erase"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 )
 
 // erasureJSON is how --json prints an erasure.

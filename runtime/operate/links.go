@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/runtime/internal/logs"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/history"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
+	"github.com/outboxgen/outboxgen/internal/runtime/history"
+	"github.com/outboxgen/outboxgen/internal/runtime/logs"
+	"github.com/outboxgen/outboxgen/internal/runtime/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

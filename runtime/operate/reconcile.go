@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/reconcilestore"
-	"github.com/outboxgen/outboxgen/runtime/internal/contract"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/reconcilestore"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
 

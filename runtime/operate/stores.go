@@ -10,12 +10,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/internal/pgcatalog"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/multistore"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/offline"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/multistore"
+	"github.com/outboxgen/outboxgen/internal/runtime/offline"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgcatalog"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/connbudget"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/offline"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
+	"github.com/outboxgen/outboxgen/internal/runtime/connbudget"
+	"github.com/outboxgen/outboxgen/internal/runtime/offline"
+	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 )
 
 // serverLimits collects the limits on connections of the stores' servers, for verify.

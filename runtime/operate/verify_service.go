@@ -5,12 +5,12 @@ import (
 	"context"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/broker"
-	"github.com/outboxgen/outboxgen/runtime/internal/pgcatalog"
-	"github.com/outboxgen/outboxgen/runtime/internal/presence"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/multistore"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/verify"
+	"github.com/outboxgen/outboxgen/internal/runtime/broker"
+	"github.com/outboxgen/outboxgen/internal/runtime/multistore"
+	"github.com/outboxgen/outboxgen/internal/runtime/presence"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgcatalog"
+	"github.com/outboxgen/outboxgen/internal/runtime/survey"
+	"github.com/outboxgen/outboxgen/internal/runtime/verify"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/internal/store/wake"
+	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // cause is the reason for a wake-up. A higher one asks for more reads.
@@ -21,7 +21,7 @@ const (
 
 // source is where wake-ups come from: this process, or the others.
 type source struct {
-	*wake.Mailbox
+	*doorbell.Mailbox
 	cause cause // of the wake-ups that were collected, and have not been acted on
 }
 
@@ -35,7 +35,8 @@ type announcements struct {
 
 func newAnnouncements() *announcements {
 	a := &announcements{
-		local: source{Mailbox: wake.NewMailbox()}, remote: source{Mailbox: wake.NewMailbox()},
+		local:  source{Mailbox: doorbell.NewMailbox()},
+		remote: source{Mailbox: doorbell.NewMailbox()},
 		shards: map[int32]bool{}, expected: map[ID]time.Time{},
 	}
 	a.setShards(nil)
@@ -59,7 +60,7 @@ func (a *announcements) collect(s *source) {
 	w := s.Take()
 	for _, e := range w.Expected {
 		s.cause = max(s.cause, expected)
-		if len(a.expected) < 10*wake.MaxExpected {
+		if len(a.expected) < 10*doorbell.MaxExpected {
 			a.expected[e.ID], a.shards[e.Shard] = time.Now(), true
 		} else {
 			w.More = true

@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
-	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
+	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
+	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
 )
 
 // ginContext resembles a *gin.Context, which by default finds only values with string keys.

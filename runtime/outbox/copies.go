@@ -7,8 +7,8 @@ import (
 	"maps"
 	"strconv"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
+	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // inOrder ends the policy of a copy whose event was neither delayed nor republished. If two such

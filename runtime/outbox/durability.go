@@ -5,8 +5,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/durability"
-	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/internal/runtime/durability"
+	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
 )
 

@@ -3,8 +3,8 @@ package outbox
 import (
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
+	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // SupportsGenerated10 ties generated code to the runtime of its own release. Generated code refers

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // maxStoreHeader is longer than the name of any store.

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/internal/store/wake"
+	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -96,7 +96,7 @@ func runShifting(
 	t *testing.T, store *shifting, onPublish func(*outbox.Relay, *outbox.Message),
 ) *outbox.Relay {
 	store.MemStore = outboxtest.NewMemStore(1)
-	(*wake.Bell)(store.Doorbell()).SetServerChanges(store.servers.Load)
+	(*doorbell.Bell)(store.Doorbell()).SetServerChanges(store.servers.Load)
 
 	var relay *outbox.Relay
 	var hasRefused atomic.Bool

@@ -3,7 +3,7 @@ package outbox
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // Insert is for generated code. It encodes events, and passes their rows to a store's insert.

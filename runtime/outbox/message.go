@@ -1,6 +1,6 @@
 package outbox
 
-import "github.com/outboxgen/outboxgen/internal/store/storage"
+import "github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 
 // ID identifies an event. It is assigned at enqueue and stays the same if the event is published
 // again. Versions of one fact that are enqueued together share an ID.

@@ -5,14 +5,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/internal/store/wake"
+	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // pausing is a pause with bells to ring, and how long it waits.
 type pausing struct {
 	pause
-	bell, rings *wake.Mailbox
+	bell, rings *doorbell.Mailbox
 	progress    chan struct{}
 }
 
@@ -24,7 +24,7 @@ func newPausing() *pausing {
 	return p
 }
 
-var anything = wake.Wakeup{Any: true}
+var anything = doorbell.Wakeup{Any: true}
 
 func (p *pausing) waits(t *testing.T) time.Duration {
 	began := time.Now()
@@ -59,9 +59,9 @@ func TestPausesGrowUpToThePollInterval(t *testing.T) {
 
 func TestAnIsolatedWakeUpIsFollowedByAFewReadsWithoutAPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for _, channel := range []func(*pausing) *wake.Mailbox{
-			func(p *pausing) *wake.Mailbox { return p.bell },
-			func(p *pausing) *wake.Mailbox { return p.rings },
+		for _, channel := range []func(*pausing) *doorbell.Mailbox{
+			func(p *pausing) *doorbell.Mailbox { return p.bell },
+			func(p *pausing) *doorbell.Mailbox { return p.rings },
 		} {
 			p := newPausing()
 			p.poll = time.Second
@@ -136,8 +136,8 @@ func TestCommittedEventsCauseOneReadOfTheirOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPausing()
 		p.poll = time.Second
-		p.bell.Put(wake.Wakeup{Shards: []int32{2}, Queues: []string{"mail"}})
-		time.AfterFunc(time.Second/10, func() { p.rings.Put(wake.Wakeup{Shards: []int32{1}}) })
+		p.bell.Put(doorbell.Wakeup{Shards: []int32{2}, Queues: []string{"mail"}})
+		time.AfterFunc(time.Second/10, func() { p.rings.Put(doorbell.Wakeup{Shards: []int32{1}}) })
 		if got, reads := p.waits(t), p.reads(); got != time.Second/10 || reads != 1 {
 			t.Fatalf("got a pause of %v and %d reads, want one read at the wake-up", got, reads)
 		}
@@ -156,7 +156,7 @@ func TestExpectedEventsAreSoughtUntilSeenOrExpired(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			p, id := newPausing(), ID{1}
 			p.poll = time.Second
-			p.bell.Put(wake.Wakeup{Expected: []wake.Event{{Shard: 1, ID: id}}})
+			p.bell.Put(doorbell.Wakeup{Expected: []doorbell.Event{{Shard: 1, ID: id}}})
 			for age := time.Duration(0); age < seenAfter; {
 				got := p.waits(t)
 				if got != max(age, minPoll) || p.reads() != 1 {

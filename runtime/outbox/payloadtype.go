@@ -3,7 +3,7 @@ package outbox
 import (
 	"reflect"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
+	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/metric"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
-	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
-	"github.com/outboxgen/outboxgen/runtime/internal/waits"
+	"github.com/outboxgen/outboxgen/internal/runtime/env"
+	"github.com/outboxgen/outboxgen/internal/runtime/metric"
+	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
+	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
+	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // NewRouter returns a Publisher that routes messages by topic. Messages for unlisted topics go to

@@ -3,7 +3,7 @@ package outbox
 import (
 	"sync/atomic"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // Stats holds a relay's current state and its counters since NewRelay.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
+	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
 )
 
 type traceparentKey struct{}

@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
+	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // InTx returns the test's context, with tx as the transaction that store.Atomically joins. Pass it

@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/external"
+	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
 	"github.com/outboxgen/outboxgen/internal/shape"
-	"github.com/outboxgen/outboxgen/runtime/internal/external"
-	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/registry/internal/convert"
 	"github.com/outboxgen/outboxgen/runtime/transport"

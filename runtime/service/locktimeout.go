@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/internal/runtime/env"
 )
 
 // GooseLockTimeout applies the flag --lock-timeout of the migrate command, from which ctx comes, to

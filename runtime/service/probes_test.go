@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 type refusingStore struct {

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/internal/store/wake"
-	"github.com/outboxgen/outboxgen/runtime/internal/contract"
+	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
@@ -59,14 +59,14 @@ func (s *Service) relay(ctx context.Context, started func()) error {
 // forwardRings lets enqueues on one store wake a relay that uses another. Wrapping the store
 // instead would hide its optional interfaces.
 func forwardRings(ctx context.Context, from, to *storage.Doorbell) {
-	box := wake.NewMailbox()
-	defer (*wake.Bell)(from).Subscribe(box)()
+	box := doorbell.NewMailbox()
+	defer (*doorbell.Bell)(from).Subscribe(box)()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-box.C:
-			(*wake.Bell)(to).Ring(box.Take())
+			(*doorbell.Bell)(to).Ring(box.Take())
 		}
 	}
 }

@@ -3,7 +3,7 @@ package service
 import (
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/metric"
+	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 )
 

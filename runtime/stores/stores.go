@@ -22,10 +22,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/connbudget"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/mysqlwatch"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/binding"
-	"github.com/outboxgen/outboxgen/runtime/internal/connbudget"
-	"github.com/outboxgen/outboxgen/runtime/internal/store/mysqlwatch"
 	"github.com/outboxgen/outboxgen/runtime/login/mysqllogin"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"

@@ -3,8 +3,8 @@ package subscribe
 import (
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 )
 
 func TestRetriesStayFrequentWhileAStoreIsUnavailable(t *testing.T) {

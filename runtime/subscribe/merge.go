@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
-	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
+	"github.com/outboxgen/outboxgen/internal/runtime/env"
 )
 
 // merge returns a context that is never cancelled, and takes missing values from fallback. The

@@ -4,9 +4,9 @@ import (
 	"context"
 	"sync"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/incoming"
+	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
-	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 )
 
 // Maintain runs the inbox's upkeep, retries and replays until ctx is done, and then waits for their

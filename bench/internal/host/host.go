@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	payments "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	plain "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/metric"
+	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	outboxprom "github.com/outboxgen/outboxgen/runtime/observe/prometheus"
 	"github.com/outboxgen/outboxgen/runtime/outbox"

@@ -11,7 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // asyncWindow is how many asynchronous publishes may be unacknowledged when the client alone

@@ -12,7 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/bench/internal/reader"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/pubsubenv"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxpubsub "github.com/outboxgen/outboxgen/runtime/publish/pubsub"
 	"github.com/outboxgen/outboxgen/runtime/transport"

@@ -6,14 +6,14 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/sql"
-	"github.com/outboxgen/outboxgen/internal/storedb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/tables"
 )
 
 // form is one text of a query. A query has several if it reads the tables of optional features.
 type form struct {
 	sql.Query
-	depends storedb.Features // the features that change the query's text
-	lacks   storedb.Features // those of them that this text does without
+	depends tables.Features // the features that change the query's text
+	lacks   tables.Features // those of them that this text does without
 	// needsDebezium reports that only a database with Debezium's columns runs this text.
 	needsDebezium bool
 }
@@ -28,9 +28,9 @@ func (f form) suffix() string {
 
 func (f form) goName() string { return f.Name + f.suffix() }
 
-// goNames returns the names of the features' constants in package storedb.
-func goNames(features storedb.Features) (names []string) {
-	for bit, name := range storedb.FeatureNames {
+// goNames returns the names of the features' constants in package tables.
+func goNames(features tables.Features) (names []string) {
+	for bit, name := range tables.FeatureNames {
 		if features.Has(1 << bit) {
 			names = append(names, strings.ToUpper(name[:1])+name[1:])
 		}
@@ -40,7 +40,7 @@ func goNames(features storedb.Features) (names []string) {
 
 // formsOf returns every form of each of an engine's queries, by name.
 func formsOf(engine string) ([]form, error) {
-	rendered := map[string]map[storedb.Features]sql.Query{}
+	rendered := map[string]map[tables.Features]sql.Query{}
 	for features := range allFeatures(engine) + 1 {
 		queries, err := sql.Queries(databaseWith(engine, features))
 		if err != nil {
@@ -48,7 +48,7 @@ func formsOf(engine string) ([]form, error) {
 		}
 		for _, q := range queries {
 			if rendered[q.Name] == nil {
-				rendered[q.Name] = map[storedb.Features]sql.Query{}
+				rendered[q.Name] = map[tables.Features]sql.Query{}
 			}
 			rendered[q.Name][features] = q
 		}
@@ -64,21 +64,21 @@ func formsOf(engine string) ([]form, error) {
 
 // distinctForms returns the forms of one query, given its text for each set of features that has
 // the query at all.
-func distinctForms(byFeatures map[storedb.Features]sql.Query) (forms []form) {
-	var depends storedb.Features
+func distinctForms(byFeatures map[tables.Features]sql.Query) (forms []form) {
+	var depends tables.Features
 	for features, q := range byFeatures {
-		for bit := range storedb.FeatureNames {
+		for bit := range tables.FeatureNames {
 			if other, ok := byFeatures[features^1<<bit]; ok && other != q {
 				depends |= 1 << bit
 			}
 		}
 	}
 
-	byLack := map[storedb.Features]form{}
+	byLack := map[tables.Features]form{}
 	for features, q := range byFeatures {
 		f := form{Query: q, depends: depends, lacks: depends &^ features}
 		if earlier, ok := byLack[f.lacks]; !ok || earlier.needsDebezium {
-			f.needsDebezium = features.Has(storedb.Debezium)
+			f.needsDebezium = features.Has(tables.Debezium)
 			byLack[f.lacks] = f
 		}
 	}

@@ -11,13 +11,13 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/sql"
 	"github.com/outboxgen/outboxgen/gen/sqlc"
-	"github.com/outboxgen/outboxgen/internal/storedb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/tables"
 )
 
 // LibraryFile returns the path of the file of BuildLibrary, from this package's directory.
 func LibraryFile(engine string) string {
 	dir := strings.Replace(engine, "postgresql", "postgres", 1)
-	return "../../../internal/storedb/" + dir + "/" + sql.Package + "/" + queriesFile
+	return "../../../internal/runtime/store/tables/" + dir + "/" + sql.Package + "/" + queriesFile
 }
 
 // BuildLibrary returns the Go code of the statements that the runtime's store runs on an engine. It
@@ -71,10 +71,10 @@ func BuildLibrary(
 // inputsFor returns the input of each run of sqlc. Only the forms that need Debezium's columns are
 // compiled with them, because sqlc would add them wherever it expands a star.
 func inputsFor(engine string, forms []form) (inputs []sql.Files, _ error) {
-	for _, features := range []storedb.Features{polled, polled | storedb.Debezium} {
+	for _, features := range []tables.Features{polled, polled | tables.Debezium} {
 		var queries []byte
 		for _, f := range forms {
-			if f.needsDebezium == features.Has(storedb.Debezium) {
+			if f.needsDebezium == features.Has(tables.Debezium) {
 				queries = fmt.Appendln(queries, strings.Replace(f.Text, f.Name, f.goName(), 1))
 			}
 		}
@@ -141,7 +141,7 @@ func (l *library) takeText(f form, code string) string {
 	constant, name := queryConstant.FindStringSubmatch(code)[1], f.goName()
 	use := regexp.MustCompile(`(\(ctx, |query := )` + constant + `\b`)
 
-	rename, _ := storedb.Names{}.Renamer() // empty names are valid
+	rename, _ := tables.Names{}.Renamer() // empty names are valid
 	if rename(f.Text) == f.Text {
 		code = strings.Replace(code, "const "+constant, "const "+name, 1)
 		return use.ReplaceAllString(code, "${1}"+name)
@@ -169,8 +169,8 @@ func dispatch(fullest form, all []form, code string) string {
 	return strings.Replace(code, m[0], m[0]+choice, 1)
 }
 
-func expression(features storedb.Features) string {
-	return "storedb." + strings.Join(goNames(features), " | storedb.")
+func expression(features tables.Features) string {
+	return "tables." + strings.Join(goNames(features), " | tables.")
 }
 
 // libraryHead has every import that an engine may need.
@@ -186,7 +186,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
-	"github.com/outboxgen/outboxgen/internal/storedb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/tables"
 )
 
 `
@@ -208,13 +208,13 @@ type Own struct {
 
 // Statements holds the text of each statement, with the names of a catalogue's tables.
 type Statements struct {
-	storedb.Features
+	tables.Features
 	own Own
 
 %s}
 
 // NewStatements puts names into the statements. It panics if a name is not an identifier.
-func NewStatements(names storedb.Names, features storedb.Features, own Own) *Statements {
+func NewStatements(names tables.Names, features tables.Features, own Own) *Statements {
 	rename, err := names.Renamer()
 	if err != nil {
 		panic("outbox: " + err.Error())

@@ -3,12 +3,12 @@ package precompiled
 import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/dialect"
-	"github.com/outboxgen/outboxgen/internal/storedb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/tables"
 )
 
 // withPlaceholders returns db with the names that the compiled code has.
 func withPlaceholders(db catalogue.Database) catalogue.Database {
-	names := storedb.Placeholders
+	names := tables.Placeholders
 	db.Schema, db.Prefix = "", names.Outbox
 	db.Prefixes = catalogue.Prefixes{
 		Inbox: names.Inbox, Jobs: names.Jobs, Idempotency: names.Idempotency,
@@ -20,11 +20,11 @@ func withPlaceholders(db catalogue.Database) catalogue.Database {
 }
 
 // databaseWith returns a database that has placeholder names and the given optional features.
-func databaseWith(engine string, features storedb.Features) catalogue.Database {
+func databaseWith(engine string, features tables.Features) catalogue.Database {
 	db := catalogue.Database{Engine: engine, Erasable: true}
 	db.Keep(catalogue.FeatureOutbox)
 	db.Keep(catalogue.FeatureStores)
-	for bit, name := range storedb.FeatureNames {
+	for bit, name := range tables.FeatureNames {
 		if features.Has(1 << bit) {
 			db.Keep(catalogue.Feature(name))
 		}
@@ -33,12 +33,12 @@ func databaseWith(engine string, features storedb.Features) catalogue.Database {
 }
 
 // polled has every feature of a store whose relay polls.
-const polled = storedb.Debezium - 1
+const polled = tables.Debezium - 1
 
 // allFeatures returns the features that an engine supports. Every smaller number is a subset.
-func allFeatures(engine string) storedb.Features {
+func allFeatures(engine string) tables.Features {
 	if engine == "postgresql" {
-		return polled | storedb.Debezium
+		return polled | tables.Debezium
 	}
 	return polled
 }

@@ -7,7 +7,8 @@
 //	head                the start of queries.sql.go, with every import that it may need
 //	query/NAME/HASH     the declarations for a query whose SQL has that hash
 //
-// All other statements are compiled into the packages of internal/storedb; see [BuildLibrary].
+// All other statements are compiled into the packages of internal/runtime/store/tables; see
+// [BuildLibrary].
 package precompiled
 
 import (

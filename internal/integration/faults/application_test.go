@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	pg "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	file "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/login/pglogin"
 	_ "modernc.org/sqlite" // the driver "sqlite"

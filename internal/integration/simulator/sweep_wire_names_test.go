@@ -17,7 +17,7 @@ var (
 	closures   = regexp.MustCompile(`\.(func|Store\.|change\.).*`)
 	// storeFunction captures the name of a function in one of the runtime's stores.
 	storeFunction = regexp.MustCompile(
-		`/runtime/internal/store/(?:postgres|mysql|sqlite)\.(?:(?:Store|Outbox|Inbox|Keys)\.)?(.*)`)
+		`/internal/runtime/store/(?:postgres|mysql|sqlite)\.(?:(?:Store|Outbox|Inbox|Keys)\.)?(.*)`)
 
 	// engineCode matches the functions that differ from one engine or driver to another.
 	engineCode = regexp.MustCompile(`/internal/(handlertx|store/(adapter|innodb|migrator|` +

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/autoinc"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/autoinc"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 )
 

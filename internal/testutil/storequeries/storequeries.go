@@ -10,8 +10,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/sql"
-	"github.com/outboxgen/outboxgen/internal/storedb"
-	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/tables"
 )
 
 func databaseOf(t testing.TB, dir string) catalogue.Database {
@@ -47,9 +47,9 @@ func Of(t testing.TB, dir string) map[string]string {
 func Postgres(t testing.TB, dir string) *outboxdb.Statements {
 	t.Helper()
 	db := databaseOf(t, dir)
-	var features storedb.Features
+	var features tables.Features
 	for _, f := range db.Features {
-		if bit := slices.Index(storedb.FeatureNames, string(f)); bit >= 0 {
+		if bit := slices.Index(tables.FeatureNames, string(f)); bit >= 0 {
 			features |= 1 << bit
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/keystore"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 )
 

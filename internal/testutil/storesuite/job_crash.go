@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 

@@ -3,7 +3,7 @@ package storesuite
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 )
 
 // gatheringJobDB makes a runner store the outcomes of several attempts in one round. Until a round

@@ -4,7 +4,7 @@ package innodb
 import (
 	"database/sql/driver"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/store/mysqlwatch"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/mysqlwatch"
 )
 
 // Watch returns a connector whose connections show their statements to the store. Transact,

@@ -6,9 +6,9 @@ import (
 	"net/http"
 
 	"github.com/labstack/echo/v4"
+	"github.com/outboxgen/outboxgen/internal/runtime/framework"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/idempotency/internal/echoroute"
-	"github.com/outboxgen/outboxgen/runtime/internal/framework"
 )
 
 // Middleware runs a handler once per key, as [idempotency.Middleware] does. scope returns a stable

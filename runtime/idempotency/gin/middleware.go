@@ -7,9 +7,9 @@ import (
 	"net/http"
 
 	"github.com/gin-gonic/gin"
+	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
+	"github.com/outboxgen/outboxgen/internal/runtime/framework"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
-	"github.com/outboxgen/outboxgen/runtime/internal/framework"
 )
 
 // Middleware runs the handlers that follow it once per key, as [idempotency.Middleware] does. scope

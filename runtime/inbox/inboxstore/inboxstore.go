@@ -2,7 +2,7 @@
 // the store needs them to replace InTx, and an operator's tool to manage dead messages.
 package inboxstore
 
-import "github.com/outboxgen/outboxgen/internal/store/inboxstore"
+import "github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 
 // InTxParams describes a transaction of type Tx, and has the function to run in it.
 type InTxParams[Tx any] = inboxstore.InTxParams[Tx]

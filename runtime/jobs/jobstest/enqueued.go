@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/internal/store/wake"
-	"github.com/outboxgen/outboxgen/runtime/internal/jobrows"
-	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
+	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
+	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/payload"
@@ -76,7 +76,7 @@ func hasSpareConnection(store jobs.Store) bool {
 	if !store.JobStore().SingleWriter() {
 		return store.JobStore().Spare()
 	}
-	pool, ok := (*wake.Bell)(store.Doorbell()).Pool().(*sql.DB)
+	pool, ok := (*doorbell.Bell)(store.Doorbell()).Pool().(*sql.DB)
 	return ok && adapter.HasSpare(pool)
 }
 

@@ -15,9 +15,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/silence"
-	"github.com/outboxgen/outboxgen/runtime/internal/sqlconn"
-	"github.com/outboxgen/outboxgen/runtime/internal/store/mysqlwatch"
+	"github.com/outboxgen/outboxgen/internal/runtime/silence"
+	"github.com/outboxgen/outboxgen/internal/runtime/sqlconn"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/mysqlwatch"
 	"github.com/outboxgen/outboxgen/runtime/login/internal/rotation"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/silence"
+	"github.com/outboxgen/outboxgen/internal/runtime/silence"
 )
 
 func TestEachOfSeveralAddressesGetsTheShortTimeout(t *testing.T) {

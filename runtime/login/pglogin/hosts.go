@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/silence"
+	"github.com/outboxgen/outboxgen/internal/runtime/silence"
 )
 
 // hostTimeout is the time that each of several hosts gets. It is well below the timeouts of the

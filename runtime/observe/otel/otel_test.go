@@ -17,7 +17,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 	"go.opentelemetry.io/otel/trace"
 
-	outboxmetric "github.com/outboxgen/outboxgen/internal/metric"
+	outboxmetric "github.com/outboxgen/outboxgen/internal/runtime/metric"
 	outboxotel "github.com/outboxgen/outboxgen/runtime/observe/otel"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"

@@ -5,8 +5,8 @@
 package storage
 
 import (
-	"github.com/outboxgen/outboxgen/internal/store/erasestore"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // Store is any generated store, or a wrapper that embeds one.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/broker/codecs"
-	"github.com/outboxgen/outboxgen/runtime/internal/waits"
+	"github.com/outboxgen/outboxgen/internal/runtime/broker/codecs"
+	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )

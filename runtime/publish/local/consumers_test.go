@@ -15,9 +15,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/testutil/members"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
@@ -71,9 +71,9 @@ func allResults(t *testing.T) map[string]result {
 		"ErrNotStarted":     refusal(delivery.ErrNotStarted),
 	}
 	members.Cover(t, slices.Concat(
-		members.Source(t, "internal/store/inboxstore").Constants("Outcome"),
+		members.Source(t, "internal/runtime/store/inboxstore").Constants("Outcome"),
 		declaredErrors(members.Source(t, "runtime/inbox")),
-		declaredErrors(members.Source(t, "runtime/internal/delivery")),
+		declaredErrors(members.Source(t, "internal/runtime/delivery")),
 	), results, nil)
 
 	maps.Copy(results, map[string]result{

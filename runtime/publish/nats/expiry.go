@@ -9,7 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/internal/runtime/env"
 )
 
 // expiry schedules a source's checks for unread messages that the stream's limits have removed.

@@ -12,7 +12,7 @@ import (
 	"cloud.google.com/go/pubsub/v2/apiv1/pubsubpb"
 	"google.golang.org/grpc/codes"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/broker/report"
+	"github.com/outboxgen/outboxgen/internal/runtime/broker/report"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 

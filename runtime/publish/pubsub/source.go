@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/broker"
-	"github.com/outboxgen/outboxgen/runtime/internal/waits"
+	"github.com/outboxgen/outboxgen/internal/runtime/broker"
+	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 

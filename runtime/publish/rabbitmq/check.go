@@ -7,8 +7,8 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/broker/report"
 	"github.com/outboxgen/outboxgen/internal/wired"
-	"github.com/outboxgen/outboxgen/runtime/internal/broker/report"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	"github.com/outboxgen/outboxgen/internal/wired"
-	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 )
 
 var errNoManagement = errors.New("outboxrabbitmq: Server.ManagementURL is not set")

@@ -9,8 +9,8 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	"github.com/outboxgen/outboxgen/internal/wired"
-	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 )
 
 // errNoRoute is wrapped by the errors of a queue that its topic's events do not reach.

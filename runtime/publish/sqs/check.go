@@ -7,7 +7,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/broker/report"
+	"github.com/outboxgen/outboxgen/internal/runtime/broker/report"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/broker"
+	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 )
 
 // TransportFromEnv returns a transport for the SNS topics under SNS_TOPIC_PREFIX, which has the

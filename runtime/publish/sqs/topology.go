@@ -13,8 +13,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	"github.com/outboxgen/outboxgen/internal/wired"
-	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 )
 
 const maxRetentionSeconds = 14 * 24 * 60 * 60

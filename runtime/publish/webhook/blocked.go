@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
+	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 )
 
 // An operator resolves a blocked message in the receiver's database, which the sender cannot see.

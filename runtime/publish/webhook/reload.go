@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/broker"
+	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	outboxtransport "github.com/outboxgen/outboxgen/runtime/transport"
 )
 

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/broker"
+	"github.com/outboxgen/outboxgen/internal/runtime/broker/report"
+	"github.com/outboxgen/outboxgen/internal/runtime/pausing"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/broker"
-	"github.com/outboxgen/outboxgen/runtime/internal/broker/report"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/pausing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 	outboxtransport "github.com/outboxgen/outboxgen/runtime/transport"

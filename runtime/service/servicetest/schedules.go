@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/cron"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
 	"github.com/outboxgen/outboxgen/runtime/binding"
-	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 

@@ -6,12 +6,12 @@ package mysqlstore
 import (
 	"database/sql"
 
-	"github.com/outboxgen/outboxgen/internal/store/erasestore"
-	"github.com/outboxgen/outboxgen/internal/storedb"
-	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
-	"github.com/outboxgen/outboxgen/runtime/internal/store/migrator"
-	"github.com/outboxgen/outboxgen/runtime/internal/store/mysql"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/migrator"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/tables"
 )
 
 type sqlTx = *sql.Tx
@@ -28,7 +28,7 @@ type (
 // The description of a catalogue.
 type (
 	Settings  = adapter.Settings
-	Names     = storedb.Names
+	Names     = tables.Names
 	Tables    = adapter.Tables
 	Migration = migrator.Step
 )

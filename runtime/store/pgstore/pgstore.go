@@ -10,13 +10,13 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/outboxgen/outboxgen/internal/store/erasestore"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/internal/storedb"
-	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
-	"github.com/outboxgen/outboxgen/runtime/internal/store/migrator"
-	"github.com/outboxgen/outboxgen/runtime/internal/store/postgres"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/migrator"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/tables"
 )
 
 // The parts of a store whose transactions have type Tx. Every store has an Outbox.
@@ -32,7 +32,7 @@ type (
 // The description of a catalogue.
 type (
 	Settings  = adapter.Settings
-	Names     = storedb.Names
+	Names     = tables.Names
 	Tables    = adapter.Tables
 	Migration = migrator.Step
 )

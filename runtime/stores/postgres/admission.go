@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/multitracer"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/connbudget"
+	"github.com/outboxgen/outboxgen/internal/runtime/connbudget"
 )
 
 // newPool returns a pool whose connections count towards a budget.

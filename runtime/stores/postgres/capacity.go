@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/connbudget"
+	"github.com/outboxgen/outboxgen/internal/runtime/connbudget"
 )
 
 // reportCapacity makes new connections tell the budget how full their server is.

@@ -20,7 +20,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/connbudget"
+	"github.com/outboxgen/outboxgen/internal/runtime/connbudget"
 	"github.com/outboxgen/outboxgen/runtime/login/pglogin"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )

@@ -1,5 +1,5 @@
 // Command update compiles the archives of package precompiled, and the packages of
-// internal/storedb, with the sqlc in tools/go.mod.
+// internal/runtime/store/tables, with the sqlc in tools/go.mod.
 package main
 
 import (

@@ -15,7 +15,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	gensql "github.com/outboxgen/outboxgen/gen/sql"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/pgbouncerenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"

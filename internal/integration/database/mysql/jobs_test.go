@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/uuid"
 	payments "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
-	"github.com/outboxgen/outboxgen/internal/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 type columns = map[string]any

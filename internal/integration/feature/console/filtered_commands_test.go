@@ -108,7 +108,7 @@ func TestEveryStateOfAJobHasACase(t *testing.T) {
 	members.Cover(t, page{body: strings.Join(function, "")}.all(`"(\w+)"`), tested, nil)
 
 	var stored []string
-	for _, name := range members.Source(t, "internal/store/jobstore").Constants("State") {
+	for _, name := range members.Source(t, "internal/runtime/store/jobstore").Constants("State") {
 		stored = append(stored, strings.ToLower(name))
 	}
 	maps.DeleteFunc(tested, func(s string, _ criterion) bool { return !slices.Contains(stored, s) })

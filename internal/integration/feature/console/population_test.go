@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/store/received"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/received"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // population is a set of rows in a database. It stores them with SQL, which can give a row any age,

@@ -15,7 +15,7 @@ import (
 	postgresql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/personal/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testutil/members"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )

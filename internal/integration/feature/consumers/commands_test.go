@@ -13,9 +13,9 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/storedb"
-	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/tables"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -168,7 +168,7 @@ func TestMySQLLocksTheReplaysThatADiscardSkips(t *testing.T) {
 	tx, err := db.BeginTx(t.Context(), &sql.TxOptions{Isolation: sql.LevelReadCommitted})
 	must(t, err)
 	defer tx.Rollback()
-	statements := outboxdb.NewStatements(storedb.Names{}, storedb.Inbox, outboxdb.Own{})
+	statements := outboxdb.NewStatements(tables.Names{}, tables.Inbox, outboxdb.Own{})
 	must(t, outboxdb.New(tx, statements).CountDeadAsHandled(t.Context(),
 		outboxdb.CountDeadAsHandledParams{Numbers: []int64{replay.Number}, SkipReplays: 1}))
 	var number int64

@@ -16,8 +16,8 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
-	"github.com/outboxgen/outboxgen/internal/metric"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/metric"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/idempotency/idempotencytest"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
@@ -100,7 +100,8 @@ func TestHandlerAnswersAndCountsEachOutcome(t *testing.T) {
 	}
 	got := idempotencytest.RequireReplayed(t, h,
 		idempotencytest.NewRequest("PUT", "/ledgers/l/lines/1", `{"label":"a","line":2}`))
-	equal(t, "response", got.Header().Get("X-Revision")+got.Body.String(), `7{"text":"l 1 a\u000a"}`)
+	equal(t, "response", got.Header().Get("X-Revision")+got.Body.String(),
+		`7{"text":"l 1 a\u000a"}`)
 	expectRows(t, db, 3, 2, 3)
 }
 

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/store/erasestore"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/erase"
@@ -198,7 +198,8 @@ func TestErasureInATransactionLeavesNoEventOrJobKey(t *testing.T) {
 		}))
 		w.equal("rows with Ann's id", w.search(o.Subject), map[string]int{"outbox_action": 1})
 
-		w.exec("UPDATE job SET " + map[bool]string{true: "`key`", false: "key"}[w.family == "mysql"] +
+		w.exec("UPDATE job SET " + map[bool]string{true: "`key`",
+			false: "key"}[w.family == "mysql"] +
 			" = '" + o.Subject + "'") // as after an interruption
 		w.equal("erased rows", w.erase(o).Erased, map[string]int{"job": 1})
 		w.equal("rows with Ann's id", w.search(o.Subject), map[string]int{"outbox_action": 2})

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/integration/feature/jobtest"
-	"github.com/outboxgen/outboxgen/internal/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -37,7 +37,8 @@ func TestALostConnectionCostsNoAttempt(t *testing.T) {
 						return nil
 					}
 					losing = false
-					w.exec(`SELECT pg_terminate_backend($1, 60000)`, int32(tx.Conn().PgConn().PID()))
+					w.exec(`SELECT pg_terminate_backend($1, 60000)`,
+						int32(tx.Conn().PgConn().PID()))
 					if last == "" {
 						return nil
 					}

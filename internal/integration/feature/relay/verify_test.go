@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // diagnoses checks that verify names the subject after the damage, and is silent after the fix.

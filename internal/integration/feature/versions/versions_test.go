@@ -22,7 +22,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/transport/external/adoption"
 	old "github.com/outboxgen/outboxgen/internal/integration/transport/external/adoption/events"
 	next "github.com/outboxgen/outboxgen/internal/integration/transport/registry/events"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"

@@ -17,7 +17,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
-	"github.com/outboxgen/outboxgen/internal/storedb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/tables"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 )
 
@@ -136,7 +136,7 @@ func queriesIn(code string) (queries []string) {
 // runtimeQueries returns the queries in a checkout's runtime, for tables with the default names. It
 // leaves out the queries for Debezium, because the replica's tables lack that feature's columns.
 func runtimeQueries(t *testing.T, checkout, project string) (queries []string) {
-	rename, err := storedb.Names{}.Renamer()
+	rename, err := tables.Names{}.Renamer()
 	check(t, err)
 
 	files := shell{dir: checkout}

@@ -16,7 +16,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/sql"
 	owndb "github.com/outboxgen/outboxgen/internal/integration/release/upgrade/events/outboxdb"
-	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
 	"github.com/outboxgen/outboxgen/internal/testutil/storequeries"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 	"github.com/outboxgen/outboxgen/runtime/outbox"

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/framework"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/internal/framework"
 )
 
 // Context is the part of echo's context that both versions have in common.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 )
 
 // Retry holds the settings of a client interceptor. Zero values select the defaults.

@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/framework"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/internal/framework"
 )
 
 // Code is a status code. gRPC and Connect use the same numbers.

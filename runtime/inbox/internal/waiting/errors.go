@@ -3,7 +3,7 @@ package waiting
 import (
 	"errors"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
+	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 )
 
 // Package inbox exports and describes these errors.

@@ -3,9 +3,9 @@ package waiting
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/sizing"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
-	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
 )
 
 // firstPageBytes limits the payloads of a key's first page, because its first message may fail

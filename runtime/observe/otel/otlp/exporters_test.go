@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/metric"
+	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"go.opentelemetry.io/otel"
 )
 

@@ -17,7 +17,7 @@ import (
 	semconv "go.opentelemetry.io/otel/semconv/v1.41.0"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/runtime/internal/logs"
+	"github.com/outboxgen/outboxgen/internal/runtime/logs"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	outboxotel "github.com/outboxgen/outboxgen/runtime/observe/otel"
 	"github.com/outboxgen/outboxgen/runtime/tracing"

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
-	"github.com/outboxgen/outboxgen/runtime/internal/waits"
+	"github.com/outboxgen/outboxgen/internal/runtime/sizing"
+	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 )
 
 // history compares the results of a topic's events, to tell an outage from a refused event. Unlike

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testutil/members"
-	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 )
 
 // deathCause makes the ledger give up on an event. Both functions may be nil.

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // Event is an event in flight.

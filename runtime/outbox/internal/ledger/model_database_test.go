@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/internal/store/xid"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/xid"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"pgregory.net/rapid"
 )
 

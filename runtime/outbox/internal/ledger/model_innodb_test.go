@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/autoinc"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/autoinc"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 	"pgregory.net/rapid"
 )

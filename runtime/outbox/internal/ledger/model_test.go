@@ -3,7 +3,7 @@ package ledger
 import (
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"pgregory.net/rapid"
 )
 

@@ -3,7 +3,7 @@ package ledger
 import (
 	"errors"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 var errUnfinished = errors.New("the relay ended during the last attempt, as during those before")

@@ -3,7 +3,7 @@ package ledger
 import (
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // takeOver owns shard 0 after a relay that vanished with up to n events in flight, up to seq 9.

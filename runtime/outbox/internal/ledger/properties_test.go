@@ -4,7 +4,7 @@ import (
 	"flag"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/store/xid"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/xid"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 	"pgregory.net/rapid"
 )

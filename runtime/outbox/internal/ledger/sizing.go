@@ -1,6 +1,6 @@
 package ledger
 
-import "github.com/outboxgen/outboxgen/runtime/internal/sizing"
+import "github.com/outboxgen/outboxgen/internal/runtime/sizing"
 
 // Sizing makes a relay's reads smaller after failures.
 type Sizing struct {

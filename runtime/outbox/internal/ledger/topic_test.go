@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // A trial runs beside a probe that hangs, because the calls of only some keys may hang.

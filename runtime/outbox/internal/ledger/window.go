@@ -1,6 +1,6 @@
 package ledger
 
-import "github.com/outboxgen/outboxgen/internal/store/storage"
+import "github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 
 // shard is the state of an owned shard: how far it has been read, and the lanes of its keys.
 type shard struct {

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
+	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/reconcilestore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/reconcilestore"
 )
 
 // postgresTable finds the table in a rule that was generated for PostgreSQL, by any release.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/store/reconcilestore"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
-	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/reconcilestore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // Store is implemented by the generated store of a catalogue that uses reconcile.

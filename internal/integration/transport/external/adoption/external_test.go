@@ -18,7 +18,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/integration/transport/external/adoption/events"
 	"github.com/outboxgen/outboxgen/internal/integration/transport/external/adoption/events/warehouse"
-	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"

@@ -1,0 +1,93 @@
+package history
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// The states of a message of which only the inbox's record remains.
+const handled, discarded = "handled", "discarded"
+
+// HandledBy returns the consumers whose inbox records an event, by the id that they have received.
+// Each has handled the event, unless an operator has discarded its message.
+func (r Reader) HandledBy(ctx context.Context, id outbox.ID) (all []Delivery, _ error) {
+	claims := contract.Of(r.Store).Claims
+	if claims == nil {
+		return nil, nil
+	}
+	for _, name := range r.Survey.ConsumerNames() {
+		found, err := claims.Handled(ctx, inboxstore.HandledParams{Consumer: name, Event: id})
+		if err != nil {
+			return nil, err
+		}
+		if found.Discarded {
+			all = append(all, Delivery{name, Progress{State: discarded}})
+		} else if found.Handled {
+			all = append(all, Delivery{name, Progress{State: handled}})
+		}
+	}
+	return all, nil
+}
+
+// Consumers returns the progress of an event at each of the service's consumers.
+func (r Reader) Consumers(ctx context.Context, row storage.EventStatus) ([]Delivery, error) {
+	s := r.newSearch()
+	s.addEvent(row)
+	e := s.order[0]
+	s.take(e)
+	s.readMessages(ctx, storage.Filter{IDs: s.idsOf(e.ID)})
+	s.addConsumers(ctx)
+	if s.err == nil && !s.IsComplete() {
+		s.err = errors.New(strings.Join(slices.Concat(s.Bounds, s.Notes), " "))
+	}
+	return e.Consumers, s.err
+}
+
+// addConsumers adds the consumers that have handled each event, and those that have yet to.
+func (s *search) addConsumers(ctx context.Context) {
+	declared := contract.Of(s.Store).Consumers()
+	s.read(ctx, "inbox records", func(ctx context.Context) error {
+		for _, e := range s.Entries {
+			if e.Kind != "event" {
+				continue
+			}
+			if err := s.addHandled(ctx, e); err != nil {
+				return err
+			}
+			name, _, _ := strings.Cut(e.Type, "@")
+			for _, c := range declared {
+				if handles(&c, name) {
+					e.addDelivery(Delivery{c.Name, Progress{State: "not handled"}})
+				}
+			}
+		}
+		return nil
+	})
+}
+
+func (s *search) addHandled(ctx context.Context, e *Entry) error {
+	for _, id := range s.idsOf(e.ID) {
+		recorded, err := s.HandledBy(ctx, id)
+		if err != nil {
+			return err
+		}
+		for _, d := range recorded {
+			e.addDelivery(d)
+		}
+	}
+	return nil
+}
+
+// handles reports whether a consumer handles any version of an event.
+func handles(c *binding.Consumer, name string) bool {
+	inbox, ok := c.Inbox.(interface{ Handles(string) bool })
+	return ok && inbox.Handles(name)
+}

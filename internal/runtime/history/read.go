@@ -1,0 +1,207 @@
+package history
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+)
+
+const (
+	pageSize = 1000
+	// clockSlack allows for an effect whose transaction began before its cause's time.
+	clockSlack = time.Second
+)
+
+// read calls f with a deadline. A timeout or a missing grant leaves a gap, which the story notes.
+func (s *search) read(ctx context.Context, rows string, f func(context.Context) error) {
+	timeout := fmt.Sprintf("The search for %s stopped after %s.", rows, readTimeout)
+	if s.err != nil || slices.Contains(s.Bounds, timeout) {
+		return
+	}
+	limited, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	if s.All {
+		limited = ctx
+	}
+	switch err := f(limited); {
+	case err == nil:
+	case limited.Err() != nil && ctx.Err() == nil:
+		s.Bounds, s.TimedOut = append(s.Bounds, timeout), true
+	case handlertx.IsDenied(err):
+		s.isDenied = s.isDenied || rows != "problems"
+		if note := "This role may not read all " + rows + "."; !slices.Contains(s.Notes, note) {
+			s.Notes = append(s.Notes, note)
+		}
+	default:
+		s.err = fmt.Errorf("read %s: %w", rows, err)
+	}
+}
+
+const stoppedAfter = "The search stopped after %d %s."
+
+// settleTime is how soon after an event its effects are usually published.
+const settleTime = time.Minute
+
+// excuseBound turns the bound on published events into a note, if the story is finished and the
+// search has continued well beyond its last entry. Every older story of a busy service reaches that
+// bound, but it can then hide only an effect that was delayed or retried.
+func (s *search) excuseBound() {
+	bound := fmt.Sprintf(stoppedAfter, maxScanned, "published events")
+	isOpen := func(e *Entry) bool {
+		isUnhandled := func(d Delivery) bool { return d.State != handled && d.State != discarded }
+		return e.awaits != "" || slices.ContainsFunc(e.Consumers, isUnhandled) ||
+			s.scannedUntil.Sub(e.At) < settleTime
+	}
+	if i := slices.Index(s.Bounds, bound); i >= 0 && !slices.ContainsFunc(s.Entries, isOpen) {
+		s.Bounds = slices.Delete(s.Bounds, i, i+1)
+		s.Notes = append(s.Notes, "Effects with other keys were searched for until "+
+			s.scannedUntil.UTC().Format(time.DateTime)+" UTC.")
+	}
+}
+
+// selectsOwn reports whether every row of a filter belongs to the story.
+func selectsOwn(f storage.Filter) bool { return f.Key != "" || f.Header != storage.Header{} }
+
+// counter returns a function that reports whether a further row is within maxScanned. A search
+// by key or header reads all its rows, because the newest come last.
+func (s *search) counter(rows string, isOwn bool) func() bool {
+	count := 0
+	return func() bool {
+		count++
+		if count <= maxScanned || s.All || isOwn {
+			return true
+		}
+		s.noteBound(stoppedAfter, maxScanned, rows)
+		return false
+	}
+}
+
+// readPossibleEffects reads the events and messages that work from the given time may have caused.
+func (s *search) readPossibleEffects(ctx context.Context, from time.Time) {
+	s.readEvents(ctx, storage.Filter{}, from.Add(-clockSlack))
+	s.readMessages(ctx, storage.Filter{})
+}
+
+// readEvents reads the states in the order in which an event passes through them, so that it cannot
+// miss an event that moves meanwhile. Since applies only to published events.
+func (s *search) readEvents(ctx context.Context, f storage.Filter, since time.Time) {
+	for _, state := range []storage.State{
+		storage.StateDelayed, storage.StatePending, storage.StateDead, storage.StatePublished,
+	} {
+		p := storage.FindEventsParams{State: state, Filter: f, Limit: pageSize}
+		if state == storage.StatePublished {
+			p.Filter.Since = since
+		}
+		rows := string(state) + " events"
+		admit := s.counter(rows, selectsOwn(f))
+		var found []storage.EventStatus
+		add := func(page []storage.EventStatus) (bool, error) {
+			for _, e := range page {
+				if !admit() {
+					return false, nil
+				}
+				found = append(found, e)
+				if state == storage.StatePublished && f.IDs == nil && !selectsOwn(f) {
+					s.scannedUntil = e.At
+				}
+			}
+			if selectsOwn(f) {
+				found = s.newest(found, rows, state != storage.StatePublished)
+			}
+			return true, nil
+		}
+		s.read(ctx, rows,
+			func(ctx context.Context) error { return operation.EachPage(ctx, s.Store, p, add) })
+		for _, e := range found {
+			s.addEvent(e)
+		}
+	}
+}
+
+// noteOlderEvents notes the bound on time, if the store has events beyond it.
+func (s *search) noteOlderEvents(ctx context.Context) {
+	if s.Since == 0 {
+		return
+	}
+	s.read(ctx, "published events", func(ctx context.Context) error {
+		first, err := s.Store.FindEvents(ctx,
+			storage.FindEventsParams{State: storage.StatePublished, Limit: 1})
+		if len(first.Events) > 0 && first.Events[0].At.Before(s.windowStart()) {
+			s.noteBound("Events that were published over %s ago were not searched.",
+				operation.Age(s.Since))
+		}
+		return err
+	})
+}
+
+func (s *search) readMessages(ctx context.Context, f storage.Filter) {
+	if contract.Of(s.Store).Inbox == nil {
+		return
+	}
+	const rows = "parked and waiting messages"
+	admit := s.counter(rows, selectsOwn(f))
+	var found []inboxstore.DeadMessage
+	p := inboxstore.ListDeadMessagesParams{
+		Filter: inboxstore.Filter{Filter: f, State: inboxstore.StateAny}, Limit: pageSize,
+	}
+	s.read(ctx, rows, func(ctx context.Context) error {
+		for {
+			page, err := operation.ListMessages(ctx, s.Store, p)
+			for _, d := range page.Messages {
+				if !admit() {
+					return nil
+				}
+				found, p.After = append(found, d), d.Number
+			}
+			if selectsOwn(f) {
+				found = s.newest(found, rows, true)
+			}
+			if err != nil || len(page.Messages) < p.Limit {
+				return err
+			}
+		}
+	})
+
+	for _, d := range found {
+		var retry operation.Retry
+		isWanted := selectsOwn(f) || f.IDs != nil // a scan for effects has too many messages
+		if isWanted && d.Waiting() && d.Error != "" {
+			s.read(ctx, "retries", func(ctx context.Context) (err error) {
+				retry, err = operation.ReadRetry(ctx, s.Store, &d)
+				return err
+			})
+		}
+		s.addMessage(d, retry.At)
+	}
+}
+
+// LockAdvice explains a search that has timed out.
+const LockAdvice = "A lock, such as that of a migration, may be the cause."
+
+// ErrNoAnswer is returned by [Clock].
+var ErrNoAnswer = fmt.Errorf("the search is incomplete, because the database did not answer "+
+	"within %s; a lock, such as that of a migration, may be the cause", readTimeout)
+
+// Clock calls now with the deadline of a read, unless all is set. A store checks its tables before
+// it tells the time, and so waits for a lock on the outbox.
+func Clock(
+	ctx context.Context, all bool, now func(context.Context) (time.Time, error),
+) (time.Time, error) {
+	if all {
+		return now(ctx)
+	}
+	limited, cancel := context.WithTimeoutCause(ctx, readTimeout, ErrNoAnswer)
+	defer cancel()
+	t, err := now(limited)
+	if context.Cause(limited) == ErrNoAnswer {
+		err = ErrNoAnswer
+	}
+	return t, err
+}

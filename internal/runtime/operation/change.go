@@ -1,0 +1,250 @@
+// Package operation implements the operator actions that the command line and the web console
+// share: selecting rows, changing them in batches, auditing and masking.
+package operation
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// JobStore is the generated store of a catalogue with jobs.
+type JobStore interface {
+	jobs.Store
+	JobTypes() []*jobs.Type
+}
+
+// Row identifies a selected event, dead message or job. Seq is a dead message's number.
+type Row struct {
+	storage.Position
+	// Revision changes if the row is replayed and fails again, or if a correction replaces it.
+	Revision int64
+
+	key messageKey // set if changing the row could let later messages of its key run
+	// lastFirst is set for a job whose cancellation would let later jobs of its key run.
+	lastFirst bool
+	// isDiscarded is set if the change deletes the row, which leaves nothing for a replay.
+	isDiscarded bool
+	// isUnsettled is set for a parked message whose handler may still be running.
+	isUnsettled bool
+}
+
+// sortRows puts rows in the order in which to change them. The store lists dead letters by time
+// of death, which is not always the order of their key.
+func sortRows(rows []Row) {
+	slices.SortFunc(rows, func(a, b Row) int { return cmp.Compare(a.Seq, b.Seq) })
+}
+
+// Change is an operation on many rows. For dead messages the store must be an inboxstore.Operator,
+// and for jobs a JobStore.
+type Change struct {
+	Noun, Done string // as in "1 dead letter was replayed"
+	// Select returns the eligible rows, in list order.
+	Select func(context.Context, storage.Operator, Selection) ([]Row, error)
+	// Apply returns the number of rows that it changed.
+	Apply func(context.Context, storage.Operator, []Row) (int, error)
+}
+
+// Changes holds the changes by command name.
+var Changes = map[string]Change{
+	"dead replay":      {"dead letter", "replayed", deadLetters, replayLetters},
+	"dead discard":     {"dead letter", "discarded", deadLetters, discardLetters},
+	"events retry-now": {"failed event", "made due", pendingEvents(AwaitsRetry), retryEvents},
+	"events park":      {"failed event", "parked", pendingEvents(hasFailed), parkEvents},
+	"events resend":    {"pending event", "resent", pendingEvents(anyEvent), resendEvents},
+	"inbox replay":     {"message", "marked for replay", replayCandidates, replayMessages},
+	"inbox discard":    {"message", "discarded", discardCandidates, discardAndRelease},
+	"inbox retry-now":  {"failing message", "made due", retryCandidates, retryMessages},
+	"inbox park":       {"message", "parked", heldMessages(parkable), parkAndRelease},
+	"jobs cancel":      {"job", "cancelled", unfinishedJobs, onJobs(jobs.Operator.Cancel)},
+	"jobs run-now":     {"job", "made due", waitingJobs, onJobs(jobs.Operator.RunNow)},
+	"jobs replay": {"dead job", "replayed", deadJobs(replayable),
+		onJobs(jobs.Operator.Replay)},
+	"jobs discard": {"dead job", "discarded", deadJobs(dead), onJobs(jobs.Operator.Discard)},
+}
+
+func column[T any](rows []Row, of func(Row) T) []T {
+	values := make([]T, len(rows))
+	for i, row := range rows {
+		values[i] = of(row)
+	}
+	return values
+}
+
+func position(r Row) storage.Position { return r.Position }
+func number(r Row) int64              { return r.Seq }
+func id(r Row) outbox.ID              { return r.Event }
+
+func deadLetters(ctx context.Context, o storage.Operator, s Selection) (rows []Row, err error) {
+	err = EachEvent(ctx, o, storage.StateDead, s.Filter, func(e *storage.EventStatus) {
+		// The time of death also changes if a correction replaces the dead letter.
+		revision := e.At.UnixMicro() + int64(e.Replays)
+		rows = append(rows, Row{Position: e.Position, Revision: revision})
+	})
+	return rows, err
+}
+
+func replayLetters(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
+	r, err := o.ReplayDeadLetters(ctx, storage.ReplayDeadLettersParams{At: column(rows, position)})
+	return r.Replayed, err
+}
+
+func discardLetters(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
+	r, err := o.DiscardDeadLetters(ctx,
+		storage.DiscardDeadLettersParams{At: column(rows, position)})
+	return r.Discarded, err
+}
+
+func deadMessages(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
+	return messagesWhere(ctx, o, s, func(inboxstore.DeadMessage) bool { return true })
+}
+
+var replayCandidates = unkeyed(deadMessages)
+
+// selectFunc is the type of Change.Select.
+type selectFunc = func(context.Context, storage.Operator, Selection) ([]Row, error)
+
+// unkeyed selects for a change that takes no message out of its key's order, and so reserves none.
+func unkeyed(selectRows selectFunc) selectFunc {
+	return func(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
+		rows, err := selectRows(ctx, o, s)
+		for n := range rows {
+			rows[n].key = messageKey{}
+		}
+		return rows, err
+	}
+}
+
+func parkable(m inboxstore.DeadMessage) bool { return m.Blocking || m.Replays > 0 }
+
+// heldMessages selects among both waiting and dead messages, unless the selection names a state.
+func heldMessages(eligible func(inboxstore.DeadMessage) bool) selectFunc {
+	return func(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
+		s.MessageState = cmp.Or(s.MessageState, inboxstore.StateAny)
+		return messagesWhere(ctx, o, s, eligible)
+	}
+}
+
+func messagesWhere(
+	ctx context.Context, o storage.Operator, s Selection,
+	eligible func(inboxstore.DeadMessage) bool,
+) (rows []Row, err error) {
+	p := inboxstore.ListDeadMessagesParams{Filter: s.Messages(), Limit: BatchSize}
+	for {
+		page, err := o.(inboxstore.Operator).ListDeadMessages(ctx, p)
+		for _, m := range page.Messages {
+			p.After = m.Number
+			if !eligible(m) {
+				continue
+			}
+			rows = append(rows, Row{
+				Seq: m.Number, Event: m.ID, Revision: int64(m.Replays),
+				key: keyOf(&m),
+			})
+		}
+		if err != nil || len(page.Messages) < p.Limit {
+			return rows, err
+		}
+	}
+}
+
+func replayMessages(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
+	r, err := o.(inboxstore.Operator).ReplayDeadMessages(ctx,
+		inboxstore.ReplayDeadMessagesParams{Numbers: column(rows, number)})
+	return r.Replaying, err
+}
+
+func retryMessages(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
+	numbers, err := withOtherVersions(ctx, o, rows) // any of them may be first in the key
+	if err != nil {
+		return 0, err
+	}
+	r, err := o.(inboxstore.Operator).RetryWaitingMessages(ctx,
+		inboxstore.WaitingMessagesParams{Numbers: numbers})
+	return r.Changed, err
+}
+
+func unfinished(j jobs.Status, _ Selection) bool { return j.State.Unfinished() }
+func dead(j jobs.Status, _ Selection) bool       { return j.State == jobs.StateDead }
+
+func replayable(j jobs.Status, s Selection) bool {
+	return dead(j, s) &&
+		(!j.Cancelled || len(s.IDs) > 0 || s.Cancelled || s.State == StateCancelled)
+}
+
+// waitingJobs selects jobs that are not yet due. A job that has never failed, or has been
+// rescheduled since, was delayed on purpose, so it needs its id, s.Delayed or StateDelayed.
+func waitingJobs(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
+	db := o.(JobStore).JobStore()
+	now, err := db.Now(ctx)
+	if err != nil {
+		return nil, err
+	}
+	anyDelay := len(s.IDs) > 0 || s.Delayed || s.State == StateDelayed
+	waiting, err := jobsIn(jobs.StateReady, func(j jobs.Status, _ Selection) bool {
+		return j.State == jobs.StateReady && j.At.After(now) && (j.Attempts > 0 || anyDelay)
+	})(ctx, o, s)
+	if err != nil || anyDelay {
+		return waiting, err
+	}
+	var rows []Row
+	for _, row := range waiting {
+		r, err := db.Editor().Inspect(ctx, row.Event)
+		if err != nil {
+			return nil, err
+		}
+		if r != nil && !jobrows.IsRescheduled(r) {
+			rows = append(rows, row)
+		}
+	}
+	return rows, nil
+}
+
+func unfinishedJobs(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
+	rows, err := jobsIn("", unfinished)(ctx, o, s)
+	for n := range rows {
+		rows[n].lastFirst = true
+	}
+	return rows, err
+}
+
+func deadJobs(eligible func(jobs.Status, Selection) bool) selectFunc {
+	return jobsIn(jobs.StateDead, eligible)
+}
+
+// jobsIn selects the eligible jobs, all of which have the given state or, if that is empty, are
+// unfinished. The database can then leave out the others.
+func jobsIn(state jobs.State, eligible func(jobs.Status, Selection) bool) selectFunc {
+	return func(ctx context.Context, o storage.Operator, s Selection) (rows []Row, err error) {
+		f := s.Jobs()
+		if f.State != "" && state != "" && f.State != state {
+			return nil, nil
+		}
+		f.State, f.Unfinished = cmp.Or(f.State, state), state == ""
+		for j, err := range s.ListJobs(ctx, o.(JobStore), f) {
+			if err != nil {
+				return nil, err
+			}
+			row := Row{Seq: j.Seq, Event: j.ID}
+			if dead(j, s) {
+				row.Revision = j.At.UnixMicro()
+			}
+			if eligible(j, s) {
+				rows = append(rows, row)
+			}
+		}
+		return rows, nil
+	}
+}
+
+func onJobs(apply func(jobs.Operator, context.Context, ...outbox.ID) (int, error)) applyFunc {
+	return func(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
+		return apply(jobs.OperatorOf(o.(JobStore)), ctx, column(rows, id)...)
+	}
+}

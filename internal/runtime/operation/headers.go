@@ -1,0 +1,63 @@
+package operation
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+)
+
+// Propagated lists the headers that a catalogue propagates, sorted. They are not for personal data,
+// so operators see and search them without a reveal. Any other header may hold anything.
+type Propagated []string
+
+// PropagatedBy returns the propagated headers of a generated store's catalogue.
+func PropagatedBy(store storage.Operator) (names Propagated) {
+	if catalogue := contract.Of(store).Catalogue; catalogue != nil {
+		declared := catalogue.DeclaredHandlers()
+		for _, t := range declared.Types {
+			names = append(names, strings.Fields(t.Propagate)...)
+		}
+		for _, c := range declared.Consumers {
+			if c.Inbox != nil {
+				names = append(names, c.Inbox.Config().Propagate...)
+			}
+		}
+	}
+	if store, ok := store.(JobStore); ok {
+		for _, t := range store.JobTypes() {
+			names = append(names, t.Propagate...)
+		}
+	}
+
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Among returns the propagated ones of a row's headers.
+func (p Propagated) Among(headers map[string]string) map[string]string {
+	found := map[string]string{}
+	for _, name := range p {
+		if value := headers[name]; value != "" {
+			found[name] = value
+		}
+	}
+	return found
+}
+
+// Parse reads a filter such as tenant=acme.
+func (p Propagated) Parse(text string) (storage.Header, error) {
+	name, value, _ := strings.Cut(text, "=")
+	h := storage.Header{Name: strings.TrimSpace(name), Value: strings.TrimSpace(value)}
+	switch {
+	case len(p) == 0:
+		return h, errors.New("the catalogue propagates no headers")
+	case !slices.Contains(p, h.Name) || h.Value == "":
+		return h, fmt.Errorf("expected NAME=VALUE, where NAME is one of %v", p)
+	}
+	return h, propagation.CheckValue(h.Name, h.Value)
+}

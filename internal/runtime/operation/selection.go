@@ -1,0 +1,231 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/broker"
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/sizing"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// Selection selects events, dead messages or jobs.
+type Selection struct {
+	storage.Filter
+	Consumer  string     // of dead messages
+	Queue     string     // of jobs
+	State     jobs.State // of jobs
+	Cancelled bool       // a replay includes cancelled jobs
+	Delayed   bool       // run-now includes jobs that have not failed
+
+	MessageState inboxstore.State
+}
+
+// Messages returns the filter for dead messages.
+func (s Selection) Messages() inboxstore.Filter {
+	return inboxstore.Filter{Filter: s.Filter, Consumer: s.Consumer, State: s.MessageState}
+}
+
+// Jobs returns the filter for jobs. It cannot tell ready jobs from delayed ones, so pass it to
+// ListJobs.
+func (s Selection) Jobs() jobstore.Filter {
+	f := jobstore.Filter{
+		IDs: s.IDs, Queue: s.Queue, Type: s.Type, Version: int(s.Version), Key: s.Key,
+		State: s.State, Since: s.Since, Before: s.Before, Header: s.Header,
+		Error: s.Error, ErrorParts: s.ErrorParts,
+	}
+	switch s.State {
+	case StateDelayed:
+		f.State = jobs.StateReady
+	case StateRetrying:
+		f.State, f.Retrying = jobs.StateReady, true
+	case jobs.StateDead, StateCancelled:
+		cancelled := s.State == StateCancelled
+		f.State, f.Cancelled = jobs.StateDead, &cancelled
+	}
+	return f
+}
+
+// ListJobs yields the selected jobs. f is the result of s.Jobs, with any options for paging.
+func (s Selection) ListJobs(
+	ctx context.Context, store jobs.Store, f jobstore.Filter,
+) iter.Seq2[jobs.Status, error] {
+	all := jobs.OperatorOf(store).List(ctx, f)
+	if s.State != StateDelayed && s.State != jobs.StateReady {
+		return all
+	}
+	return func(yield func(jobs.Status, error) bool) {
+		now, err := store.JobStore().Now(ctx)
+		if err != nil {
+			yield(jobs.Status{}, err)
+			return
+		}
+		for j, err := range all {
+			if err == nil && stateOf(j, now) != s.State {
+				continue
+			}
+			if !yield(j, err) {
+				return
+			}
+		}
+	}
+}
+
+// String describes the selection for the audit log. It is "" if everything is selected.
+func (s Selection) String() string {
+	text := s.Messages().String()
+	if s.Queue != "" {
+		text += fmt.Sprintf(" queue=%q", s.Queue)
+	}
+	if s.State != "" {
+		text += " state=" + string(s.State)
+	}
+	return strings.TrimLeft(text, " ")
+}
+
+// ParseType parses order.placed or order.placed@1. The version is 0 if it is absent.
+func ParseType(text string) (string, int32, error) {
+	if !strings.Contains(text, "@") {
+		return text, 0, nil
+	}
+	name, version, err := storage.ParseTypeName(text)
+	if version > math.MaxInt32 {
+		err = fmt.Errorf("version %d is too large", version)
+	}
+	return name, int32(version), err
+}
+
+// Now returns the database's time. On a standby, or with a role that may only read, it returns the
+// local time and calls warn with the reason why a relay could not use the connection.
+func Now(ctx context.Context, o storage.Operator, warn func(error)) (time.Time, error) {
+	now, err := NowInService(ctx, o, warn)
+	if handlertx.IsReadOnly(err) {
+		warn(err)
+		return time.Now(), nil
+	}
+	return now, err
+}
+
+// NowInService is like Now, but fails on a PostgreSQL standby, which has no processes' reports.
+func NowInService(ctx context.Context, o storage.Operator, warn func(error)) (time.Time, error) {
+	state, err := o.Inspect(ctx, storage.InspectParams{})
+	if err == nil || errors.Is(err, outbox.ErrUnusable) {
+		return state.Now, err
+	}
+	if _, unread := o.ListShards(ctx, storage.ListShardsParams{}); unread != nil {
+		return time.Time{}, err
+	}
+	warn(err)
+	return time.Now(), nil
+}
+
+// Find returns a page of events, including their copies for independent consumers.
+func Find(
+	ctx context.Context, o storage.Operator, p storage.FindEventsParams,
+) (storage.FindEventsResult, error) {
+	filters, err := withCopies(ctx, o, p.State, p.Filter)
+	if err != nil {
+		return storage.FindEventsResult{}, err
+	}
+	return findAny(ctx, o, p, filters)
+}
+
+// FindPage is Find without the copies. A page has two lower bounds, its cursor and its filter's
+// Since, but a database may seek to only one of them and scan from there. FindPage sets both to the
+// later one.
+func FindPage(
+	ctx context.Context, o storage.Operator, p storage.FindEventsParams,
+) (storage.FindEventsResult, error) {
+	if p.State == storage.StateDead || p.State == storage.StateDelayed { // always ordered by time
+		if p.After.At.Before(p.Filter.Since) {
+			p.After = storage.PageEnd{At: p.Filter.Since, Seq: math.MinInt64}
+		}
+		p.Filter.Since = p.After.At
+	}
+	return o.FindEvents(ctx, p)
+}
+
+// EachPage calls f with each page of events, until f returns false or there are no more.
+func EachPage(
+	ctx context.Context, o storage.Operator, p storage.FindEventsParams,
+	f func([]storage.EventStatus) (bool, error),
+) error {
+	filters, err := withCopies(ctx, o, p.State, p.Filter)
+	if err != nil {
+		return err
+	}
+	for {
+		events, hasMore, err := findWithinBytes(ctx, o, p, filters)
+		if err != nil || len(events) == 0 {
+			return err
+		}
+		if more, err := f(events); err != nil || !more || !hasMore {
+			return err
+		}
+		p.After = storage.FindEventsResult{Events: events}.End(p.After)
+	}
+}
+
+// findWithinBytes is findAny, but returns a shorter page if its payloads are large. It reports
+// whether more events may follow.
+func findWithinBytes(
+	ctx context.Context, o storage.Operator, p storage.FindEventsParams, filters []storage.Filter,
+) ([]storage.EventStatus, bool, error) {
+	if !p.Payloads {
+		page, err := findAny(ctx, o, p, filters)
+		return page.Events, len(page.Events) == p.Limit, err
+	}
+
+	read := func(limit, maxPayload int) ([]storage.EventStatus, error) {
+		p.Limit, p.MaxPayload = limit, maxPayload
+		page, err := findAny(ctx, o, p, filters)
+		return page.Events, err
+	}
+	return sizing.Page(ctx, p.Limit, read,
+		func(e storage.EventStatus) (int, int) { return len(e.Payload), e.Omitted })
+}
+
+// EachEvent visits the events that are in a state and match a filter, without their payloads.
+func EachEvent(
+	ctx context.Context, o storage.Operator, state storage.State, f storage.Filter,
+	visit func(*storage.EventStatus),
+) error {
+	p := storage.FindEventsParams{State: state, Filter: f, Limit: BatchSize}
+	return EachPage(ctx, o, p, func(events []storage.EventStatus) (bool, error) {
+		for i := range events {
+			visit(&events[i])
+		}
+		return true, nil
+	})
+}
+
+// Cursor returns the end of a page as text.
+func Cursor(p storage.PageEnd) string {
+	return p.At.UTC().Format(time.RFC3339Nano) + "," + strconv.FormatInt(p.Seq, 10)
+}
+
+// ParseCursor is the inverse of Cursor. The empty string is the start of the first page.
+func ParseCursor(text string) (p storage.PageEnd, err error) {
+	if text == "" {
+		return p, nil
+	}
+	at, seq, _ := strings.Cut(text, ",")
+	if p.At, err = time.Parse(time.RFC3339Nano, at); err == nil {
+		p.Seq, err = strconv.ParseInt(seq, 10, 64)
+	}
+	return p, err
+}
+
+// ParseAge reads a duration, whose unit may also be d, as the settings of brokers do.
+func ParseAge(text string) (time.Duration, error) { return broker.ParseAge(text) }

@@ -1,0 +1,172 @@
+package meminbox
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+)
+
+// eachDead calls visit with each dead message, in the order of their numbers.
+func (s *Store[Tx]) eachDead(visit func(*inboxstore.DeadMessage)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for n := range s.dead {
+		visit(&s.dead[n])
+	}
+}
+
+// deleteDead returns how many of the numbered messages it has deleted.
+func (s *Store[Tx]) deleteDead(numbers []int64) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := len(s.dead)
+	s.dead = slices.DeleteFunc(s.dead,
+		func(d inboxstore.DeadMessage) bool { return slices.Contains(numbers, d.Number) })
+	return before - len(s.dead)
+}
+
+// matches applies a filter's consumer, state, key and ids.
+func matches(f inboxstore.Filter, d *inboxstore.DeadMessage) bool {
+	return f.State != inboxstore.StateWaiting &&
+		(f.Consumer == "" || f.Consumer == d.Consumer) &&
+		(f.Key == "" || f.Key == d.Key) &&
+		(len(f.IDs) == 0 || slices.Contains(f.IDs, d.ID))
+}
+
+func (s *Store[Tx]) AddDeadMessage(
+	_ context.Context, _ Tx, p inboxstore.AddDeadMessageParams,
+) (r inboxstore.AddDeadMessageResult, _ error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for n := range s.dead {
+		d := &s.dead[n]
+		if d.Consumer == p.Dead.Consumer && d.ID == p.Dead.ID && d.Version == p.Dead.Version {
+			d.Attempts = max(d.Attempts, p.Dead.Attempts)
+			d.Error, d.Blocking = p.Dead.Error, p.Dead.Blocking
+			return r, nil
+		}
+	}
+
+	s.numbers++
+	p.Dead.Number, p.Dead.DiedAt = s.numbers, time.Now()
+	s.dead = append(s.dead, p.Dead)
+	return r, nil
+}
+
+func (s *Store[Tx]) ListDeadMessages(
+	_ context.Context, p inboxstore.ListDeadMessagesParams,
+) (r inboxstore.ListDeadMessagesResult, _ error) {
+	s.eachDead(func(d *inboxstore.DeadMessage) {
+		if d.Number > p.After && len(r.Messages) < p.Limit && matches(p.Filter, d) {
+			r.Messages = append(r.Messages, *d)
+		}
+	})
+	return r, nil
+}
+
+func (s *Store[Tx]) CountDeadMessages(
+	_ context.Context, p inboxstore.CountDeadMessagesParams,
+) (r inboxstore.CountDeadMessagesResult, _ error) {
+	s.eachDead(func(d *inboxstore.DeadMessage) {
+		if matches(p.Filter, d) {
+			r.Counts = append(r.Counts, inboxstore.DeadMessageCount{
+				Consumer: d.Consumer, Type: d.Type, Version: d.Version, Messages: 1,
+				Oldest: d.DiedAt,
+			})
+		}
+	})
+	return r, nil
+}
+
+func (s *Store[Tx]) ReadWaiting(
+	_ context.Context, p inboxstore.ReadWaitingParams,
+) (r inboxstore.ReadWaitingResult, _ error) {
+	s.eachDead(func(d *inboxstore.DeadMessage) {
+		isSelected := d.Consumer == p.Consumer && d.Number > p.After && len(r.Messages) < p.Limit
+		if isSelected && d.Replaying {
+			r.Messages = append(r.Messages, *d)
+		}
+	})
+	return r, nil
+}
+
+func (s *Store[Tx]) ReadMessagePayloads(
+	_ context.Context, p inboxstore.WaitingMessagesParams,
+) (inboxstore.ReadMessagePayloadsResult, error) {
+	payloads := map[int64][]byte{}
+	s.eachDead(func(d *inboxstore.DeadMessage) {
+		if slices.Contains(p.Numbers, d.Number) {
+			payloads[d.Number] = d.Payload
+		}
+	})
+	return inboxstore.ReadMessagePayloadsResult{Payloads: payloads}, nil
+}
+
+func (s *Store[Tx]) ReadStates(
+	_ context.Context, _ Tx, p inboxstore.WaitingMessagesParams,
+) (r inboxstore.ReadHeldResult, _ error) {
+	s.eachDead(func(d *inboxstore.DeadMessage) {
+		if slices.Contains(p.Numbers, d.Number) {
+			r.Messages = append(r.Messages, *d)
+		}
+	})
+	return r, nil
+}
+
+func (s *Store[Tx]) MarkReplay(
+	_ context.Context, p inboxstore.MarkReplayParams,
+) (r inboxstore.MarkReplayResult, _ error) {
+	s.eachDead(func(d *inboxstore.DeadMessage) {
+		isSame := d.Consumer == p.Consumer && d.ID == p.Event && d.Version == p.Version
+		if isSame && d.Replaying != p.Replaying {
+			d.Replaying, d.Error = p.Replaying, p.Error
+			r.Changed = true
+		}
+	})
+	return r, nil
+}
+
+func (s *Store[Tx]) ReplayDeadMessages(
+	_ context.Context, p inboxstore.ReplayDeadMessagesParams,
+) (r inboxstore.ReplayDeadMessagesResult, _ error) {
+	s.eachDead(func(d *inboxstore.DeadMessage) {
+		isNamed := d.Consumer == p.Consumer && slices.Contains(p.IDs, d.ID)
+		if isNamed || slices.Contains(p.Numbers, d.Number) {
+			d.Replaying = true
+			d.Replays++
+			r.Replaying++
+		}
+	})
+	return r, nil
+}
+
+func (s *Store[Tx]) ParkWaitingMessages(
+	_ context.Context, p inboxstore.WaitingMessagesParams,
+) (r inboxstore.WaitingMessagesResult, _ error) {
+	s.eachDead(func(d *inboxstore.DeadMessage) {
+		if slices.Contains(p.Numbers, d.Number) {
+			d.Replaying, d.Blocking, d.Replays = false, false, 0
+			r.Changed++
+		}
+	})
+	return r, nil
+}
+
+func (s *Store[Tx]) DiscardDeadMessages(
+	_ context.Context, p inboxstore.DiscardDeadMessagesParams,
+) (r inboxstore.DiscardDeadMessagesResult, _ error) {
+	r.Discarded = s.deleteDead(p.Numbers)
+	return r, nil
+}
+
+func (s *Store[Tx]) ChangeHeld(
+	_ context.Context, _ Tx, p inboxstore.ChangeHeldParams,
+) (r inboxstore.ChangeHeldResult, _ error) {
+	if len(p.Add) > 0 {
+		return r, denied{}
+	}
+	s.deleteDead(p.Delete)
+	return r, nil
+}

@@ -1,0 +1,128 @@
+package mysql
+
+import (
+	"context"
+	"database/sql"
+	"math"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/autoinc"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/innodb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/reconcilestore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+)
+
+// endOfOutbox needs no query, since the watermark limits the relay's position.
+func (s *Store) endOfOutbox(context.Context) (int64, error) { return math.MaxInt64, nil }
+
+// readDurable calls read, and makes sure that a crash cannot undo the rows that it returns.
+func (s *Store) readDurable[R any](
+	ctx context.Context, read func(*queries) ([]R, error),
+) (rows []R, err error) {
+	err = s.server.WithConn(ctx, func(conn *sql.Conn) (err error) {
+		db := s.queriesOn(conn)
+		if rows, err = read(db); err == nil && len(rows) > 0 && s.flushes.Load() {
+			err = db.FlushLog(ctx)
+		}
+		return err
+	})
+	return rows, err
+}
+
+// FindOldestDue implements storage.DueFinder. Its dirty read includes events that may yet commit.
+func (s *Store) FindOldestDue(
+	ctx context.Context, _ storage.FindOldestDueParams,
+) (result storage.FindOldestDueResult, err error) {
+	err = s.server.ReadDirty(ctx, func(conn innodb.Querier) error {
+		r, err := s.queriesOn(conn).FindOldestDue(ctx)
+		result.Retry, result.Delayed = fromTime(r.Retry), fromTime(r.DelayedEvent)
+		return err
+	})
+	return result, s.failed("outbox: find the oldest due events", err)
+}
+
+// Watermark implements storage.Store.
+func (s *Store) Watermark(
+	ctx context.Context, p storage.WatermarkParams,
+) (storage.WatermarkResult, error) {
+	if p.State == nil {
+		// The watermark of an empty outbox would otherwise stay at 0, and every read would pass
+		// over the deleted rows that an old snapshot keeps. A failure costs only that time.
+		issued, _ := s.server.LastSeq(ctx)
+		p.Seen = max(p.Seen, issued)
+	}
+	result, err := autoinc.Source{
+		Highest: func(ctx context.Context, after int64) (int64, error) {
+			return s.onPrimary(ctx, (*queries).HighestSeq, after)
+		},
+		Committed: func(ctx context.Context, after, upTo, limit int64) ([]int64, error) {
+			return s.onPrimary(ctx, (*queries).ListSeqs, seqRange(after, upTo, limit))
+		},
+		Dirty: s.listDirty, DirtyRows: s.listDirtyRows, Late: s.listLate, Now: time.Now,
+	}.Watermark(ctx, p)
+	return result, s.failed("outbox: find late commits", err)
+}
+
+// onPrimary runs a query that a former primary must not answer.
+func (s *Store) onPrimary[P, R any](
+	ctx context.Context, query func(*queries, context.Context, P) (R, error), params P,
+) (result R, err error) {
+	err = s.server.WithConn(ctx, func(conn *sql.Conn) (err error) {
+		result, err = query(s.queriesOn(conn), ctx, params)
+		return err
+	})
+	return result, err
+}
+
+func seqRange(after, upTo, limit int64) outboxdb.ListSeqsParams {
+	return outboxdb.ListSeqsParams{After: after, UpTo: upTo, Count: limit}
+}
+
+func (s *Store) listDirtyRows(
+	ctx context.Context, after, upTo, limit int64,
+) (found []autoinc.Row, err error) {
+	err = s.server.ReadDirty(ctx, func(conn innodb.Querier) error {
+		rows, err := s.queriesOn(conn).
+			ListSeqKeys(ctx, outboxdb.ListSeqKeysParams(seqRange(after, upTo, limit)))
+		for _, r := range rows {
+			found = append(found, autoinc.Row{Seq: r.Seq, Key: r.Key})
+		}
+		return err
+	})
+	return found, err
+}
+
+func (s *Store) listDirty(
+	ctx context.Context, after, upTo, limit int64, seqs []int64,
+) (inRange, found []int64, err error) {
+	err = s.server.ReadDirty(ctx, func(conn innodb.Querier) (err error) {
+		db := s.queriesOn(conn)
+		inRange, err = db.ListSeqs(ctx, seqRange(after, upTo, limit))
+		if err == nil && len(seqs) > 0 {
+			found, err = db.FindSeqs(ctx, seqs)
+		}
+		return err
+	})
+	return inRange, found, err
+}
+
+func (s *Store) listLate(ctx context.Context, seqs []int64) (committed, slow []int64, _ error) {
+	rows, err := s.onPrimary(ctx, (*queries).FindLateSeqs, seqs)
+	for _, r := range rows {
+		if r.Reported == 1 {
+			slow = append(slow, r.Seq)
+		} else {
+			committed = append(committed, r.Seq)
+		}
+	}
+	return committed, slow, err
+}
+
+func (s *Store) queryPage(ctx context.Context, p reconcilestore.Page) (*sql.Rows, error) {
+	from := p.After.Since
+	if from == nil {
+		from = p.From.Unix()
+	}
+	return s.pool.QueryContext(ctx, p.Query, from, p.To.Unix()+1, from, p.After.Key, p.Limit)
+}

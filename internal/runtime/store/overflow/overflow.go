@@ -1,0 +1,98 @@
+// Package overflow gives a generated store one connection beyond its pool. It is for generated
+// code.
+//
+// A transaction that changes a job needs a second connection to find the jobs that its snapshot
+// hides. It cannot wait for a full pool, because it holds one of that pool's connections itself.
+// For the same reason, it does not wait for the budget that several stores share.
+package overflow
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/env"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+)
+
+const (
+	// timeout limits one use, because the caller's transaction holds its locks meanwhile.
+	timeout = 3 * time.Second
+	// linger lets frequent uses share a connection. It is short because a store has no Close.
+	linger = 100 * time.Millisecond
+)
+
+// Pool is a pool of one connection, which connects when it is first used.
+type Pool struct {
+	Statements jobstore.Statements
+	Close      func()
+}
+
+// Conn keeps a Pool open while callers need it. The zero value is ready, and it is safe for
+// concurrent use.
+type Conn struct {
+	mu      sync.Mutex
+	pool    Pool
+	users   int       // including those that finished less than linger ago
+	works   bool      // the last use succeeded
+	retryAt time.Time // the end of the pause that follows a lasting failure
+}
+
+// Use implements jobstore.DB.Overflow. It calls open unless a pool is open already.
+//
+// A failure that follows a success is probably brief, so Use returns it unchanged. Any other
+// failure wraps storage.ErrUnsupported, because the server may never allow another connection.
+func (c *Conn) Use(ctx context.Context, open func() (Pool, error), read jobstore.Read) error {
+	pool, worked, err := c.acquire(open)
+	if err != nil {
+		return err
+	}
+	defer c.releaseLater()
+	limited, cancel := context.WithTimeout(env.BeyondBudget(ctx), timeout)
+	defer cancel()
+	began := time.Now()
+	err = read(limited, pool.Statements)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.works = err == nil
+	if err == nil || worked {
+		return err
+	}
+	// Callers spend at most a tenth of their time waiting for a connection that never comes.
+	c.retryAt = time.Now().Add(9 * time.Since(began))
+	return fmt.Errorf("%w: %w", storage.ErrUnsupported, err)
+}
+
+// acquire returns the open pool, and whether the last use succeeded.
+func (c *Conn) acquire(open func() (Pool, error)) (_ Pool, worked bool, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.works && time.Now().Before(c.retryAt) {
+		return Pool{}, false, fmt.Errorf("%w: a connection has just failed", storage.ErrUnsupported)
+	}
+	if c.users == 0 {
+		c.pool, err = open()
+	}
+	if err == nil {
+		c.users++
+	}
+	return c.pool, c.works, err
+}
+
+// releaseLater ends a use after linger, and then closes the pool if it has no other users.
+func (c *Conn) releaseLater() {
+	time.AfterFunc(linger, func() {
+		c.mu.Lock()
+		c.users--
+		pool, unused := c.pool, c.users == 0
+		c.mu.Unlock()
+		if unused {
+			pool.Close()
+		}
+	})
+}

@@ -1,0 +1,65 @@
+package pgcatalog
+
+import (
+	"context"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/replication"
+)
+
+// Standby describes how far a standby server has come. It is zero on a primary.
+type Standby struct {
+	// Age is the time since the last transaction that the standby has applied. It also grows while
+	// the primary is idle.
+	Age time.Duration
+	// IsBehind is set if the standby has changes left to apply, or is not receiving any.
+	IsBehind bool
+}
+
+// standbyQuery counts from the server's start if it has applied no transaction since then.
+const standbyQuery = `SELECT (extract(epoch FROM now() - coalesce(pg_last_xact_replay_timestamp(),
+		pg_postmaster_start_time())) * 1e9)::bigint AS age,
+	pg_last_wal_replay_lsn() < pg_last_wal_receive_lsn()
+		OR NOT EXISTS (SELECT FROM pg_catalog.pg_stat_wal_receiver) AS isbehind
+	WHERE pg_is_in_recovery()`
+
+// ReadStandby returns the zero Standby unless store is a Store that reads from a standby.
+func ReadStandby(ctx context.Context, store any) (Standby, error) {
+	s, ok := store.(Store)
+	if !ok {
+		return Standby{}, nil
+	}
+	rows, err := list[Standby](ctx, s, standbyQuery)
+	const notSupported = "0A000" // Aurora's readers share the primary's storage, and receive no log
+	if handlertx.SQLState(err) == notSupported {
+		return Standby{}, nil
+	}
+	if len(rows) == 0 {
+		return Standby{}, err
+	}
+	return rows[0], nil
+}
+
+// revokedBarrierQuery has a row if a replication.Barrier needs its write, and cannot make it.
+const revokedBarrierQuery = `SELECT proname FROM pg_catalog.pg_proc
+	WHERE proname = 'pg_logical_emit_message' AND proargtypes[2] = 'text'::regtype
+		AND NOT has_function_privilege(oid, 'EXECUTE') AND (` + replication.HasStandby + `
+			OR EXISTS (SELECT FROM pg_catalog.pg_settings
+				WHERE name = 'synchronous_commit' AND reset_val = 'off'))`
+
+// IsBarrierRevoked reports whether the server can show a commit before it is durable, but the
+// session's role may not call the function with which the runtime waits for such a commit.
+func IsBarrierRevoked(ctx context.Context, store any) (bool, error) {
+	return hasRow(ctx, store, revokedBarrierQuery)
+}
+
+// hasRow reports false unless store is a Store.
+func hasRow(ctx context.Context, store any, query string) (bool, error) {
+	s, ok := store.(Store)
+	if !ok {
+		return false, nil
+	}
+	rows, err := list[struct{}](ctx, s, query)
+	return len(rows) > 0, err
+}

@@ -1,0 +1,194 @@
+package survey
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/census"
+	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
+	"github.com/outboxgen/outboxgen/internal/runtime/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// EventCount counts the events of one state, shard, topic and type. Its Holding is the number of
+// keys that these events hold.
+type EventCount struct {
+	storage.EventCount
+	// Holders counts the events for which Reader.HoldsKey is true. A key can have several.
+	Holders int
+	Refused int    // the held keys whose event has failed, and is not dead
+	Refusal string // the error of one of those events, masked unless it has been cleaned
+	// Blocked describes those of the refused keys that a consumer holds or blocks.
+	Blocked BlockedKeys
+	// NeedsRelease is the error of an event that only another release's relay can encode, or "".
+	// Such an event does not count as refused.
+	NeedsRelease string
+	// Retrying reports that an old event of the topic awaits a retry, even if it holds no key.
+	Retrying bool
+
+	wasAnswered  bool      // see the function of that name; it holds for one of the refused events
+	parked       int       // the refused keys whose event a consumer has given up on
+	refusedEvent outbox.ID // the event whose error is Refusal
+	refusedKey   string    // its key
+}
+
+// BlockedKeys counts keys that wait for a consumer or an operator, and names one of them.
+type BlockedKeys struct {
+	count int
+	key   string
+	event outbox.ID // the event or job that holds that key
+}
+
+func (b *BlockedKeys) add(other BlockedKeys) {
+	if b.count == 0 {
+		b.key, b.event = other.key, other.event
+	}
+	b.count += other.count
+}
+
+// countEvents counts the events in one state. The limit is as for census.Count.
+func (r *Reader) countEvents(
+	ctx context.Context, state storage.State, limit int,
+) ([]EventCount, error) {
+	stored, err := r.countStoredEvents(ctx, state, limit)
+	if err != nil || state != storage.StatePending {
+		return eventCounts(stored), err
+	}
+	return census.Count(ctx, &r.census, "held keys", limit,
+		func(ctx context.Context, limit int) ([]EventCount, int, error) {
+			counts := eventCounts(stored)
+			if err := markRetrying(ctx, r.store, counts); err != nil {
+				return nil, 0, err
+			}
+			read, err := r.countHeldKeys(ctx, counts, limit)
+			return counts, read, err
+		})
+}
+
+func eventCounts(stored []storage.EventCount) []EventCount {
+	counts := make([]EventCount, len(stored))
+	for i, c := range stored {
+		counts[i] = EventCount{EventCount: c, Holders: c.Holding}
+	}
+	return counts
+}
+
+// markRetrying sets Retrying. It reads the first pending events, if any have waited for long.
+func markRetrying(ctx context.Context, store storage.Operator, counts []EventCount) error {
+	if !slices.ContainsFunc(counts, func(c EventCount) bool {
+		return time.Since(c.Oldest) > waitTimeout
+	}) {
+		return nil
+	}
+	first, err := store.FindEvents(ctx,
+		storage.FindEventsParams{State: storage.StatePending, Limit: 100})
+	retrying := map[string]bool{}
+	for _, e := range first.Events {
+		if operation.AwaitsRetry(&e) && isRefused(&e) && !needsRelease(&e) {
+			retrying[e.Topic] = true
+		}
+	}
+	for i := range counts {
+		counts[i].Retrying = retrying[counts[i].Topic]
+	}
+	return err
+}
+
+// attemptBegun matches the text that a relay stores as an event's error when it counts an attempt
+// in advance, as it does for each event that a vanished relay may have had in flight.
+var attemptBegun = regexp.MustCompile(`attempt \d+ began and has not ended`)
+
+// needsRelease reports whether a relay holds an event because its codec lacks the event's schema.
+// The text is that of the codec in runtime/registry, in all of its releases.
+func needsRelease(e *storage.EventStatus) bool {
+	return strings.Contains(e.Error, ": it needs a release ")
+}
+
+// isRefused reports whether a pending event has failed, even if its retry is already running. An
+// event that has only waited for its consumers' capacity, as in a burst, has not failed.
+func isRefused(e *storage.EventStatus) bool {
+	if attemptBegun.MatchString(e.Error) {
+		return false
+	}
+	waits := strings.Count(e.Error, delivery.ErrNotStarted.Error()) +
+		strings.Count(e.Error, delivery.ErrDelayed.Error())
+	onlyWaited := waits > 0 && waits >= strings.Count(e.Error, "inbox: consumer ")
+	return e.Attempts > 0 || e.Error != "" && !onlyWaited
+}
+
+// wasAnswered reports whether a failed event is known to have been refused. An outage uses no
+// attempt. Nor does an error from outbox.Doubtful, which is recognised by its advice.
+func wasAnswered(e *storage.EventStatus) bool {
+	return e.Attempts > 0 || strings.Contains(e.Error, "give up on it with events park")
+}
+
+// countHeldKeys corrects the counts of pending events. A store counts as holding every ordered
+// event that is not due. That includes events that are being published after a crash, of which a
+// key can have many, and omits a failed event while its retry is running. This function therefore
+// reads the first events, and any further ones that are not due.
+func (r *Reader) countHeldKeys(
+	ctx context.Context, counts []EventCount, limit int,
+) (read int, err error) {
+	type group struct {
+		shard, version int32
+		topic, event   string
+	}
+	groups, notDue := map[group]*EventCount{}, 0
+	for i, c := range counts {
+		groups[group{c.Shard, c.Version, c.Topic, c.Type}] = &counts[i]
+		notDue += c.Holding
+		counts[i].Holding, counts[i].Holders = 0, 0
+	}
+	if len(counts) == 0 {
+		return 0, nil
+	}
+	held := map[[2]string]bool{}
+	p := storage.FindEventsParams{State: storage.StatePending, Limit: 1000}
+	err = operation.EachPage(ctx, r.store, p, func(page []storage.EventStatus) (bool, error) {
+		for _, e := range page {
+			c := groups[group{e.Shard, int32(e.Version), e.Topic, e.Type}]
+			if c != nil && needsRelease(&e) {
+				c.NeedsRelease = operation.MessageError(&e.Message, e.Error, false)
+			}
+			if c == nil || !r.isOrdered(&e) {
+				continue
+			}
+			if !e.NextAt.IsZero() {
+				notDue--
+			}
+			if !r.HoldsKey(&e) {
+				continue
+			}
+
+			c.Holders++
+			key := [2]string{e.Topic, e.Key}
+			if held[key] {
+				continue
+			}
+			held[key] = true
+			c.Holding++
+			if isRefused(&e) && !needsRelease(&e) {
+				c.Refused++
+				c.wasAnswered = c.wasAnswered || wasAnswered(&e)
+				c.Refusal = operation.MessageError(&e.Message, e.Error, false)
+				c.refusedEvent, c.refusedKey = e.ID, e.Key
+			}
+
+			isParked := strings.Contains(e.Error, relayed.BlockedText)
+			if isParked {
+				c.parked++
+			}
+			if isParked || strings.Contains(e.Error, relayed.HoldingText) {
+				c.Blocked.add(BlockedKeys{1, e.Key, e.ID})
+			}
+		}
+		read += len(page)
+		return notDue > 0 && read < limit, nil
+	})
+	return read, err
+}

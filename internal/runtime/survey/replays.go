@@ -1,0 +1,123 @@
+package survey
+
+import (
+	"context"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/received"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// PendingReplay is the first requested replay of a key.
+type PendingReplay struct {
+	ID    outbox.ID
+	Type  string
+	Cause *inboxstore.DeadMessage // the earlier replay that holds it back, if any
+
+	isReserved bool
+}
+
+// These bound the messages that are read, and the keys that are reported.
+const replayPage, maxReplayPages, maxReplayKeys = 10, 5, 3
+
+// pendingReplays returns the first pending replays of a few keys.
+func pendingReplays(
+	ctx context.Context, store inboxstore.Operator, consumer string,
+) (all []PendingReplay, _ error) {
+	reader := contract.Of(store).Waiting
+	p, seen := inboxstore.ReadWaitingParams{Consumer: consumer, Limit: replayPage},
+		map[string]bool{}
+	for page := 0; reader != nil && page < maxReplayPages && len(all) == 0; page++ {
+		r, err := reader.ReadWaiting(ctx, p)
+		for _, d := range r.Messages {
+			p.After = d.Number
+			if err != nil || !d.Replaying || seen[d.Key] || len(all) == maxReplayKeys {
+				continue
+			}
+			pending := PendingReplay{ID: d.ID, Type: d.TypeName()}
+			pending.isReserved = isReserved(ctx, store, &d)
+			pending.Cause, err = earlierReplay(ctx, store, d)
+			all, seen[d.Key] = append(all, pending), true
+		}
+		if err != nil || len(r.Messages) < p.Limit {
+			return all, err
+		}
+	}
+	return all, nil
+}
+
+func earlierReplay(
+	ctx context.Context, store inboxstore.Operator, d inboxstore.DeadMessage,
+) (*inboxstore.DeadMessage, error) {
+	if d.Key == "" {
+		return nil, nil
+	}
+	p := inboxstore.ListDeadMessagesParams{
+		Filter: inboxstore.Filter{Filter: storage.Filter{Key: d.Key}, Consumer: d.Consumer},
+		Limit:  100,
+	}
+	for range Limit / p.Limit {
+		r, err := store.ListDeadMessages(ctx, p)
+		if err != nil || len(r.Messages) == 0 {
+			return nil, err
+		}
+		for _, earlier := range r.Messages {
+			if p.After = earlier.Number; earlier.Number >= d.Number {
+				return nil, nil
+			}
+			if earlier.Replays > 0 && earlier.RecordID() != d.RecordID() {
+				return &earlier, nil
+			}
+		}
+	}
+	return nil, nil
+}
+
+// inProgress reports whether d is being replayed, or will be again if its process has ended.
+func inProgress(d *inboxstore.DeadMessage) bool { return received.ParseReplay(d.Error).Resumes() }
+
+// messageError returns the error to show for d, or "" if its replay is in progress.
+func messageError(d *inboxstore.DeadMessage) string {
+	if inProgress(d) {
+		return ""
+	}
+	return operation.MessageError(&d.Message, d.Error, false)
+}
+
+// heldBy describes the replays that wait for that of cause.
+func (c Consumer) heldBy(cause *inboxstore.DeadMessage) Problem {
+	id := cause.ID.String()
+	state := "has failed or not ended; replay it after a fix, or skip it with inbox park"
+	command := "inbox replay --consumer " + c.Name + " " + id
+	if inProgress(cause) {
+		state, command = "is in progress", "inbox show "+id
+	}
+	return Problem{
+		Reason: "later replays of its key wait for message " + id + ", whose replay " + state,
+		Error:  messageError(cause), Command: command, Page: "event?id=" + id,
+	}
+}
+
+// replayProblems lists the replays that are held back or, if there are none, the next one.
+func (c Consumer) replayProblems() (all []Problem) {
+	for _, r := range c.Replays {
+		if r.Cause != nil {
+			all = append(all, c.heldBy(r.Cause))
+		}
+	}
+	if len(all) > 0 || len(c.Replays) == 0 {
+		return all
+	}
+	next := c.Replays[0]
+	reason := "is waiting for its turn, or needs a running release that handles " + next.Type
+	if next.isReserved {
+		reason = "has " + reservedKey
+	}
+	return []Problem{{
+		Reason:  "replays are pending; the next " + reason,
+		Command: "inbox show " + next.ID.String(), Page: "event?id=" + next.ID.String(),
+	}}
+}

@@ -1,0 +1,243 @@
+package survey
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/durability"
+	"github.com/outboxgen/outboxgen/internal/runtime/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// Topic is the state of a topic's unpublished events.
+type Topic struct {
+	Name string
+	Totals
+	NoRelay, Unreachable bool
+
+	refusal   string // why it is unreachable
+	firstDead outbox.ID
+	deadError string
+
+	heldByDead BlockedKeys
+	behind     eventsBehind
+}
+
+// Totals sums up some unpublished events, such as those of a topic, a type or a shard.
+type Totals struct {
+	Pending, Delayed, Dead int
+	Held                   int           // the keys whose later events wait
+	PendingHolders         int           // see EventCount.Holders
+	DeadHolders            int           // the dead letters that hold their keys
+	Refused                int           // the keys that a refused event holds
+	Refusal                string        // the error of one of those events
+	Blocked                BlockedKeys   // see EventCount
+	NeedsRelease           string        // see EventCount
+	Retrying               bool          // an old event awaits a retry
+	Oldest                 time.Duration // of the pending events
+	overdue                time.Duration // the longest time since a delayed event was due
+	refusedEvent           outbox.ID     // see EventCount
+	refusedKey             string        // see EventCount
+	wasAnswered            bool          // see EventCount
+	parked                 int           // see EventCount
+}
+
+// Add adds a count to the totals.
+func (t *Totals) Add(e EventCount, now time.Time) {
+	t.Held += e.Holding
+	t.Refused += e.Refused
+	t.parked += e.parked
+	t.wasAnswered = t.wasAnswered || e.wasAnswered
+	t.Blocked.add(e.Blocked)
+	t.Retrying = t.Retrying || e.Retrying
+	if t.Refusal == "" && e.Refused > 0 {
+		t.Refusal, t.refusedEvent, t.refusedKey = e.Refusal, e.refusedEvent, e.refusedKey
+	}
+	t.NeedsRelease = cmp.Or(t.NeedsRelease, e.NeedsRelease)
+	switch e.State {
+	case storage.StatePending:
+		t.Pending += e.Events
+		t.PendingHolders += e.Holders
+		t.Oldest = max(t.Oldest, now.Sub(e.Oldest))
+	case storage.StateDelayed:
+		t.Delayed += e.Events
+		t.overdue = max(t.overdue, now.Sub(e.Oldest))
+	case storage.StateDead:
+		t.Dead += e.Events
+		t.DeadHolders += e.Holders
+	}
+}
+
+// sumTopics adds up the counts of each topic that has events or is unreachable.
+func (s *Survey) sumTopics() (all []Topic) {
+	topics := map[string]Topic{}
+	for _, u := range s.Unreachable {
+		topics[u.Topic] = Topic{Unreachable: true, refusal: u.Error}
+	}
+	for _, e := range s.Events {
+		t := topics[e.Topic]
+		t.Add(e, s.Now)
+		topics[e.Topic] = t
+	}
+	for _, name := range slices.Sorted(maps.Keys(topics)) {
+		t := topics[name]
+		t.Name, t.NoRelay = name, s.Relays.Running == 0 && !s.Relays.Unknown
+		all = append(all, t)
+	}
+	return all
+}
+
+// readDeadLetters finds out why each topic's first dead letter died, and which events wait.
+func (r *Reader) readDeadLetters(ctx context.Context, s *Survey) error {
+	if s.OnlyFigures {
+		return nil
+	}
+	holders := map[string]storage.EventStatus{} // by key
+	for i, t := range s.Topics {
+		if t.Dead == 0 {
+			continue
+		}
+		first, err := s.Topics[i].findHeldKeys(ctx, r.store, holders)
+		if err != nil {
+			return err
+		}
+		for _, e := range first {
+			s.Topics[i].firstDead = e.ID
+			s.Topics[i].deadError = operation.MessageError(&e.Message, e.Error, false)
+		}
+	}
+	return r.findEventsBehind(ctx, s, holders)
+}
+
+// tooLarge matches the brokers' errors for an event that a replay alone cannot repair.
+var tooLarge = regexp.MustCompile(
+	`(?i)too.large|larger than|maximum payload|size (limit|exceeds)|message has \d+ bytes`)
+
+// noRoom matches the errors with which NATS, RabbitMQ, Redis and Kafka refuse writes when full.
+var noRoom = regexp.MustCompile(`(?i)insufficient (\w+ )?resources|resource limits exceeded|` +
+	`maximum (bytes|messages)( per subject)? exceeded|no space left|resource alarm|` +
+	`OOM command|KAFKA_STORAGE_ERROR`)
+
+// IsBrokerFull reports whether the stored error of an unreachable topic means a lack of room.
+func IsBrokerFull(text string) bool { return noRoom.MatchString(text) && !lacksDatabase(text) }
+
+func lacksDatabase(text string) bool { return strings.Contains(text, relayed.ErrDatabase.Error()) }
+
+// describeRefusal returns the reason of the problem of an unreachable topic. The broker may well
+// be answering, as it does if the topic is missing.
+func describeRefusal(text string) string {
+	switch {
+	case lacksDatabase(text):
+		return relayed.ErrDatabase.Error()
+	case strings.Contains(text, durability.ErrHeld.Error()):
+		return "it is held until the broker can keep its events"
+	case IsBrokerFull(text):
+		return "the broker is full; give it more room, or limit the age of its messages"
+	}
+	return "the relay cannot publish to it"
+}
+
+const relayIsWaiting = "no relay publishes it; one has started, and may be waiting for the " +
+	"broker or for a lock in the database"
+
+func (t Topic) problems(relayStarted bool) (all []Problem) {
+	add := func(reason, command, list string, general bool) {
+		all = append(all, Problem{
+			Reason: reason, Command: command, General: general,
+			Page: list + "?topic=" + url.QueryEscape(t.Name),
+		})
+	}
+	topic := " --topic " + shellWord(t.Name)
+	switch {
+	case t.Pending == 0:
+	case t.NoRelay && relayStarted:
+		add(relayIsWaiting, "verify", "pending", true)
+	case t.NoRelay:
+		add("no relay publishes it", "relay", "pending", true)
+	case t.Unreachable:
+		add(describeRefusal(t.refusal), "verify", "pending", true)
+		all[0].Error = t.refusal
+	case t.Refused > 0 && t.Refused == t.parked:
+		// A retry of these events would be refused again. The consumer's problem has the remedy.
+	case t.Refused > 0:
+		reason := "keys held by an undelivered event: "
+		if t.wasAnswered {
+			reason = "keys held by a refused event: "
+		}
+		add(fmt.Sprint(reason, t.Refused), "events retry-now"+topic, "pending", false)
+		all[0].Error, all[0].Key, all[0].Blocker = t.Refusal, t.refusedKey, t.refusedEvent
+		all[0].Page += onlyBlocking
+	case t.Oldest > waitTimeout && t.Retrying:
+		add("events have been pending for up to "+operation.Age(t.Oldest)+
+			", and some await a retry", "events retry-now"+topic, "pending", false)
+	case t.Oldest > waitTimeout && t.NeedsRelease == "" && !t.behind.explainsWait:
+		add("events have been pending for up to "+operation.Age(t.Oldest), "events list"+topic,
+			"pending", true)
+	}
+	if t.behind.events > 0 {
+		all = append(all, t.behind.problem())
+	}
+	if t.overdue > waitTimeout {
+		cause := "a transaction may have locked it, or the relay's log has the error"
+		if t.NoRelay {
+			cause = "no relay is running"
+		}
+		add("a delayed event has been due for "+operation.Age(t.overdue)+"; "+cause,
+			"events list --delayed"+topic, "delayed", false)
+		all[len(all)-1].isStall = true
+	}
+	if t.NeedsRelease != "" {
+		add("an event waits for a newer relay; deploy the release that enqueued it, or give up "+
+			"on it with events park", "events list"+topic, "pending", false)
+		all[len(all)-1].Error = t.NeedsRelease
+	}
+	if t.Dead > 0 {
+		add(fmt.Sprint("dead letters: ", t.Dead), "dead replay"+topic, "dead", false)
+		p := &all[len(all)-1]
+		p.Error = t.deadError
+		if tooLarge.MatchString(p.Error) {
+			p.Reason += "; the first is too large, so raise the broker's limit or use dead edit"
+			p.Command = "dead show " + t.firstDead.String()
+		}
+	}
+	if t.heldByDead.count > 0 {
+		list := "dead?topic=" + url.QueryEscape(t.Name)
+		all = append(all, t.heldByDead.heldProblem("dead letter", "dead", "", list))
+	}
+	return all
+}
+
+// blockedProblems reports the keys that a consumer blocks without a broker. Its command gives up
+// the order of a key, so it is listed after the consumer's problems, whose commands keep the order.
+func (t Topic) blockedProblems() []Problem {
+	b := t.Blocked
+	if b.count == 0 {
+		return nil
+	}
+	return []Problem{{
+		Reason: fmt.Sprintf("keys that a consumer blocks: %d; fix the handler and replay any "+
+			"parked message, or park the event to release its key", b.count),
+		Command: "events park " + b.event.String(), Key: b.key, Blocker: b.event,
+		Page: "pending?topic=" + url.QueryEscape(t.Name) + onlyBlocking,
+	}}
+}
+
+var plainWord = regexp.MustCompile(`^[\w./:@=+,-]+$`)
+
+// shellWord quotes text if a shell would split or expand it, as it would the topic of an
+// independent consumer's copies.
+func shellWord(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
