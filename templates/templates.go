@@ -13,9 +13,8 @@
 //
 // # Queries
 //
-// ENGINE/queries has all of an engine's statements. Those that insert a service's own rows go into
-// its queries.sql; package gen/sql lists them. The others are compiled into
-// internal/runtime/store/tables, for the runtime's store.
+// An engine's queries stand beside its store, in internal/runtime/store/ENGINE/queries. Those that
+// insert a service's own rows also go into its queries.sql; package gen/sql lists them.
 //
 // # Functions in SQL templates
 //
@@ -57,5 +56,5 @@ import "embed"
 // PostgreSQL also has legacy, the migration of commit 8041fb7b; bridge, which converts its tables;
 // and lock, the statement that precedes migrations of several tables.
 //
-//go:embed */*.tmpl */queries/*.tmpl */migrations/*/*.tmpl
+//go:embed */*.tmpl */migrations/*/*.tmpl
 var FS embed.FS

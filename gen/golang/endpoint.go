@@ -180,7 +180,7 @@ func (g *generator) middlewareMethod(e *catalogue.Endpoint) jen.Code {
 		Func().Params(jen.Id("s").Op("*").Id("Store")).Id(name).
 		Add(longParams(scopeParam(), endpointOptions())).
 		Func().Params(httpHandler()).Add(httpHandler()).
-		Block(jen.Return(idempotency("Middleware").Types(g.txType()).
+		Block(jen.Return(idempotency("Middleware").
 			Call(jen.Id("s"), endpointVar(e), jen.Id("scope"), jen.Id("opts").Op("..."))))
 }
 

@@ -56,7 +56,6 @@ func (g *generator) routeDeclarations(e *catalogue.Endpoint) []jen.Code {
 	args := []jen.Code{jen.Id("s"), endpointVar(e), jen.Id("scope"), jen.Id("handle")}
 	if e.Finish != nil {
 		out, constructor = jen.Id(e.Finish.Job.GoName), "FinishHandler"
-		args = append(args, selector("s", "Enqueue"+e.Finish.Job.GoName))
 		doc += " It returns the arguments of the job whose result is the response."
 	}
 	return []jen.Code{

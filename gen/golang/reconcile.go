@@ -87,7 +87,7 @@ func (g *generator) reconcileQuery(r *catalogue.Reconcile) (string, error) {
 //	func (s *Store) RepairChargeCreatedV1(
 //		rebuild func(ctx context.Context, tx pgx.Tx, key string) (ChargeCreatedV1, error),
 //	) reconcile.Repair {
-//		transact := outboxstore.Transactor(&s.storeAdapter)
+//		transact := outboxstore.Transactor(s.ready())
 //		return reconcile.NewRepair(transact, rebuild, s.EnqueueChargeCreatedV1)
 //	}
 func (g *generator) repairMethod(e *catalogue.Event) jen.Code {
@@ -99,7 +99,7 @@ func (g *generator) repairMethod(e *catalogue.Event) jen.Code {
 		Func().Add(storeReceiver()).Id(name).Add(longParams(rebuild)).Qual(reconcilePath, "Repair").
 		Block(
 			jen.Id("transact").Op(":=").Qual(path.Join(g.importPath, adapterDir), "Transactor").
-				Call(jen.Op("&").Id("s").Dot("storeAdapter")),
+				Call(jen.Id("s").Dot("ready").Call()),
 			jen.Return(jen.Qual(reconcilePath, "NewRepair").
 				Call(jen.Id("transact"), jen.Id("rebuild"), jen.Id("s").Dot("Enqueue"+e.GoName))),
 		)

@@ -126,6 +126,7 @@ func (g *generator) withImports(clause string, body []byte) ([]byte, error) {
 // storeImports lists the further packages that templates may use.
 var storeImports = []string{
 	idempotencyPath, jobsPath, inboxPath, outboxPath, outboxPath + "/storage", reconcilePath,
+	inboxPath + "/inboxstore", runtimePath + "/store",
 }
 
 // templateData is the data of the store's templates.
@@ -151,20 +152,6 @@ type templateData struct {
 	Debezium   debezium.Names // zero without the feature
 
 	PayloadsApart bool // another package declares the events
-}
-
-// Parts returns the names of the runtime's types that the store embeds beside Outbox.
-func (h templateData) Parts() (parts []string) {
-	for name, isUsed := range map[string]bool{
-		"Inbox": h.Consumers, "Jobs": h.Jobs, "Keys": h.Keys, "Eraser": h.Database.Erasable,
-		"Capture": h.Debezium != debezium.Names{},
-	} {
-		if isUsed {
-			parts = append(parts, name)
-		}
-	}
-	slices.Sort(parts)
-	return parts
 }
 
 // Names returns the fields of a tables.Names literal that are not empty.

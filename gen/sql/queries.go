@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"bytes"
 	"fmt"
 	"regexp"
 	"slices"
@@ -30,6 +29,7 @@ var ownQueries = []string{
 // Query is a statement for sqlc.
 type Query struct {
 	Name string
+	File string // of the template, without its extensions
 	Kind string // such as exec or many
 	Text string // from the line with the name to the last newline
 }
@@ -65,26 +65,42 @@ func renderOwnQueries(db catalogue.Database) ([]byte, error) {
 var queryStart = regexp.MustCompile(`(?m)^-- name: (\w+) :(\w+)`)
 
 // Queries returns every statement that a store runs on a database.
-func Queries(db catalogue.Database) ([]Query, error) {
-	text, err := renderQueries(db)
+func Queries(db catalogue.Database) (all []Query, _ error) {
+	t, err := parseQueries(db)
 	if err != nil {
 		return nil, fmt.Errorf("sql: %w", err)
 	}
 
-	starts := queryStart.FindAllStringSubmatchIndex(text, -1)
-	all := make([]Query, len(starts))
-	for i, m := range slices.Backward(starts) {
-		all[i] = Query{
-			Name: text[m[2]:m[3]], Kind: text[m[4]:m[5]],
-			Text: strings.TrimSpace(text[m[0]:]) + "\n",
+	for _, file := range queryFilesOf(db) {
+		var text strings.Builder
+		if err := t.ExecuteTemplate(&text, file+".sql.tmpl", db); err != nil {
+			return nil, fmt.Errorf("sql: %w", err)
 		}
-		text = text[:m[0]]
+		all = append(all, splitQueries(file, text.String())...)
 	}
 	return all, nil
 }
 
-// renderQueries joins the query templates, which may use each other's definitions.
-func renderQueries(db catalogue.Database) (string, error) {
+func splitQueries(file, text string) []Query {
+	starts := queryStart.FindAllStringSubmatchIndex(text, -1)
+	all := make([]Query, len(starts))
+	for i, m := range slices.Backward(starts) {
+		all[i] = Query{
+			Name: text[m[2]:m[3]], File: file, Kind: text[m[4]:m[5]],
+			Text: strings.TrimSpace(text[m[0]:]) + "\n",
+		}
+		text = text[:m[0]]
+	}
+	return all
+}
+
+// QueryDir returns the directory of an engine's queries, below internal/runtime/store.
+func QueryDir(engine string) string {
+	return strings.Replace(engine, "postgresql", "postgres", 1) + "/queries"
+}
+
+// parseQueries parses the query templates together, because they may use each other's definitions.
+func parseQueries(db catalogue.Database) (*template.Template, error) {
 	f := functions(db, "", Statement{})
 	delete(f, "service") // the runtime's statements serve every service
 	f["lockKey"] = func(name string) (string, error) {
@@ -93,12 +109,11 @@ func renderQueries(db catalogue.Database) (string, error) {
 		}
 		return NamesOf(db).LockKey(name), nil
 	}
-	t, err := template.New("").Option("missingkey=error").Funcs(f).
-		ParseFS(embedded.Templates, db.Engine+"/queries/*.sql.tmpl")
-	if err != nil {
-		return "", err
-	}
+	return template.New("").Option("missingkey=error").Funcs(f).
+		ParseFS(embedded.Queries, QueryDir(db.Engine)+"/*.sql.tmpl")
+}
 
+func queryFilesOf(db catalogue.Database) []string {
 	files := queryFiles
 	if db.Has(catalogue.FeatureDebezium) && supports(db, catalogue.FeatureDebezium) {
 		files = append(slices.Clip(files), "debezium")
@@ -106,12 +121,5 @@ func renderQueries(db catalogue.Database) (string, error) {
 	if db.Erasable {
 		files = append(slices.Clip(files), "erase")
 	}
-	var out bytes.Buffer
-	for _, name := range files {
-		if err := t.ExecuteTemplate(&out, name+".sql.tmpl", db); err != nil {
-			return "", err
-		}
-		out.WriteByte('\n')
-	}
-	return out.String(), nil
+	return files
 }

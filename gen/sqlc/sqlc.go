@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -47,7 +46,7 @@ const (
 func (c Command) String() string { return strings.Join(c.Args, " ") }
 
 // Compile runs sqlc in a new directory under temp, or under the system's temporary directory if
-// temp is "" or a path that sqlc cannot use. It returns the generated Go files by name. The input
+// temp is "" or a path that sqlc cannot use. It returns the generated files by name. The input
 // must include a sqlc.yaml that writes them to its own directory. SQL errors are returned as a
 // *CompileError. When ctx is done, sqlc and its child processes are stopped.
 func (c Command) Compile(
@@ -75,24 +74,24 @@ func (c Command) Compile(
 	if _, err := c.run(ctx, "generate", "--file", filepath.Join(dir, "sqlc.yaml")); err != nil {
 		return nil, asCompileError(err)
 	}
-	return readGo(dir)
+	return readOutput(dir)
 }
 
-func readGo(dir string) (map[string][]byte, error) {
-	// The directory is not part of the pattern, in which a backslash would have a meaning.
-	files := os.DirFS(dir)
-	names, err := fs.Glob(files, "*.go")
+// readOutput returns the files in dir that sqlc can generate: Go and JSON.
+func readOutput(dir string) (map[string][]byte, error) {
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, fmt.Errorf("sqlc: %w", err)
 	}
 
 	made := map[string][]byte{}
-	for _, name := range names {
-		data, err := fs.ReadFile(files, name)
-		if err != nil {
+	for _, e := range entries {
+		if ext := filepath.Ext(e.Name()); ext != ".go" && ext != ".json" {
+			continue
+		}
+		if made[e.Name()], err = os.ReadFile(filepath.Join(dir, e.Name())); err != nil {
 			return nil, fmt.Errorf("sqlc: %w", err)
 		}
-		made[name] = data
 	}
 	if len(made) == 0 {
 		return nil, errors.New("sqlc: succeeded but generated no Go files")

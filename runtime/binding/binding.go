@@ -2,22 +2,16 @@
 // generated Handlers.Bind returns a [Set], and package service runs it.
 //
 // The names that only generated code calls are outside the compatibility promise.
-//
-// Every generated package imports binding, so it imports nothing that a producer does not need.
 package binding
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/declaration"
-	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -34,15 +28,19 @@ type Set struct {
 	Elsewhere []string
 }
 
-// Entry has the Name of a handler, its Field in the generated Handlers, and whether it is Handled.
-type Entry = declaration.Handler
+// Entry identifies a consumer, a queue or an endpoint in a Set.
+type Entry struct {
+	Name    string // as operators know it
+	Field   string // in the generated Handlers
+	Handled bool   // whether this program has the handler
+}
 
 // Consumer is a consumer of the catalogue.
 type Consumer struct {
 	Entry
 	// Inbox may be replaced, for example by one with middleware. Unless the consumer is Handled,
 	// only its configuration is used.
-	Inbox inboxstore.Maintained
+	Inbox inbox.Maintained
 	// FormerTopics lists topics that the consumer's events have left, but that are not yet drained.
 	FormerTopics []string
 	// Group overrides the consumer's name at the broker. Changing it loses the consumer's position.
@@ -68,7 +66,7 @@ type Endpoints struct {
 }
 
 // AddConsumer is for generated code.
-func (s *Set) AddConsumer(name, field string, handled bool, i inboxstore.Maintained) {
+func (s *Set) AddConsumer(name, field string, handled bool, i inbox.Maintained) {
 	c := Consumer{Name: name, Field: field, Handled: handled, Inbox: i}
 	if i != nil {
 		c.FormerTopics = i.Config().ExtraTopics
@@ -137,15 +135,4 @@ func (s Set) Check() error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// Use is for generated code. It adds middleware to the store that has the doorbell.
-func Use[Tx any](
-	bell *storage.Doorbell,
-	middleware func(ctx context.Context, tx Tx, next func(context.Context) error) error,
-) {
-	(*doorbell.Bell)(bell).Use(
-		func(ctx context.Context, tx any, next func(context.Context) error) error {
-			return middleware(ctx, tx.(Tx), next)
-		})
 }

@@ -16,7 +16,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -154,9 +154,9 @@ const maxTypeBytes = 255
 // eventType returns the name and version in the type attribute, or ErrForeign.
 func eventType(values map[string]string) (string, int32, error) {
 	typeName := catalogueType(values)
-	name, version, err := storage.ParseTypeName(typeName)
+	name, version, err := eventstore.ParseTypeName(typeName)
 	if err != nil || version > math.MaxInt32 || len(typeName) > maxTypeBytes ||
-		!storage.Storable(typeName) || strings.Contains(name, "%") ||
+		!eventstore.Storable(typeName) || strings.Contains(name, "%") ||
 		values["specversion"] != specVersion {
 		return "", 0, ErrForeign
 	}

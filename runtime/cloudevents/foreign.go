@@ -14,7 +14,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/external"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -77,7 +77,7 @@ func (p parsed) foreign(topic string, ids ...string) *outbox.Message {
 	m := &outbox.Message{Topic: topic, Payload: p.body, Headers: p.headers(), Attributes: p.values}
 	for _, a := range attributes {
 		with := *m
-		if value, found := p.values[a.name]; found && storage.Storable(value) &&
+		if value, found := p.values[a.name]; found && eventstore.Storable(value) &&
 			a.set(&with, value) == nil {
 			*m = with
 		}
@@ -111,7 +111,7 @@ func foreignID(values map[string]string, topic string, ids []string) outbox.ID {
 	if values["id"] == "" && len(ids) > 0 {
 		return deriveID("topic", topic, cmp.Or(ids...))
 	}
-	if !storage.Storable(values["source"]) {
+	if !eventstore.Storable(values["source"]) {
 		return deriveID("id", "", values["id"])
 	}
 	return deriveID("id", values["source"], values["id"])

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/external"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -65,10 +65,10 @@ func (p parsed) event(topic string) (*outbox.Message, error) {
 // attributes of the Distributed Tracing extension.
 func (p parsed) headers() map[string]string {
 	headers := outbox.ValidHeaders(p.own)
-	if headers[storage.HeaderTraceparent] != "" || p.values[storage.HeaderTraceparent] == "" {
+	if headers[eventstore.HeaderTraceparent] != "" || p.values[eventstore.HeaderTraceparent] == "" {
 		return headers
 	}
-	for _, name := range []string{storage.HeaderTraceparent, "tracestate"} {
+	for _, name := range []string{eventstore.HeaderTraceparent, "tracestate"} {
 		if value := p.values[name]; value != "" {
 			headers[name] = value
 		}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -20,10 +20,10 @@ const (
 )
 
 // entries returns the audit entries of a bulk action, by kind. Missing ones are zero.
-func (h *Handler) entries(ctx context.Context, id outbox.ID) (*[3]storage.Action, error) {
-	var found [3]storage.Action
+func (h *Handler) entries(ctx context.Context, id outbox.ID) (*[3]eventstore.Action, error) {
+	var found [3]eventstore.Action
 	for _, limit := range []int{100, maxEntries} {
-		page, err := h.store.ListActions(ctx, storage.ListActionsParams{Limit: limit})
+		page, err := h.store.ListActions(ctx, eventstore.ListActionsParams{Limit: limit})
 		for _, a := range page.Actions {
 			for kind := range found {
 				if a.ID == entryID(id, byte(kind)) {
@@ -53,7 +53,7 @@ func (r *request) progress() error {
 		return err
 	}
 	entries, err := r.await("entries",
-		func(ctx context.Context) (*[3]storage.Action, error) { return r.entries(ctx, id) })
+		func(ctx context.Context) (*[3]eventstore.Action, error) { return r.entries(ctx, id) })
 	if err != nil {
 		return err
 	} else if entries == nil {
@@ -89,7 +89,7 @@ type auditView struct {
 }
 
 type auditEntry struct {
-	storage.Action
+	eventstore.Action
 	Requested bool
 }
 
@@ -110,7 +110,7 @@ func (r *request) auditLog() error {
 }
 
 func (r *request) readLog(ctx context.Context, skip int) (*auditView, error) {
-	page, err := r.store.ListActions(ctx, storage.ListActionsParams{Limit: skip + pageSize + 1})
+	page, err := r.store.ListActions(ctx, eventstore.ListActionsParams{Limit: skip + pageSize + 1})
 	actions, more := first(page.Actions[min(skip, len(page.Actions)):], pageSize)
 	v := &auditView{Cut: more && skip+pageSize >= maxEntries}
 	if more && !v.Cut {

@@ -13,10 +13,12 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // A bulk action has up to three audit entries, whose ids differ in the last byte. They are its only
@@ -207,7 +209,7 @@ func (r *request) submit() error {
 		return invalid("The rate must be a positive whole number, or empty for no limit.")
 	}
 	// The id is a hash, so a client cannot choose that of another entry.
-	a := storage.Action{
+	a := eventstore.Action{
 		ID:    uuid.NewHash(sha256.New(), uuid.Nil, []byte(b.Command+r.form.Get("count")), 8),
 		Actor: r.Actor, Reason: strings.TrimSpace(r.form.Get("reason")), Command: b.Command,
 	}
@@ -234,7 +236,7 @@ func (r *request) submit() error {
 
 // claim reports whether this is the first submission of an action. The log keeps the text of the
 // first entry with an id, so exactly one submission reads back its own random word.
-func (h *Handler) claim(a storage.Action, rows int) (bool, error) {
+func (h *Handler) claim(a eventstore.Action, rows int) (bool, error) {
 	ctx, cancel := context.WithTimeout(h.ctx, 30*time.Second)
 	defer cancel()
 	a.ID, a.Command = entryID(a.ID, entryRequested), a.Command+requestedSuffix
@@ -247,7 +249,7 @@ func (h *Handler) claim(a storage.Action, rows int) (bool, error) {
 }
 
 // apply carries out an action. It outlasts the request.
-func (r *request) apply(b bulk, c count, a storage.Action, rate int) {
+func (r *request) apply(b bulk, c count, a eventstore.Action, rate int) {
 	h := r.Handler
 	a.ID = entryID(a.ID, entryProgress)
 	entry := operation.Entry{Store: h.store, Action: a}

@@ -13,11 +13,12 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Config configures a console. Only Authorise is required.
@@ -50,15 +51,15 @@ type Handler struct {
 	config  Config
 	origins []*url.URL
 	types   map[string]outbox.PayloadType
-	store   storage.Operator
-	inbox   inboxstore.Operator // nil without consumers
-	jobs    operation.JobStore  // nil without jobs
+	store   *parts.Store
+	inbox   consumerstore.Store // nil without consumers
+	jobs    *parts.Store        // nil without jobs
 	reader  *survey.Reader
 	headers operation.Propagated
 
-	directory *directory       // set by NewForStores, instead of a store
-	name      string           // of a store that is one of several
-	identity  storage.Identity // of that store
+	directory *directory          // set by NewForStores, instead of a store
+	name      string              // of a store that is one of several
+	identity  eventstore.Identity // of that store
 
 	background
 	queries queries
@@ -68,7 +69,7 @@ type Handler struct {
 
 // New returns a console for a generated store and its PayloadTypes. It does not use the database
 // until the first request. Call Close before closing the database.
-func New(store storage.Operator, types []outbox.PayloadType, config Config) (*Handler, error) {
+func New(store storage.Store, types []outbox.PayloadType, config Config) (*Handler, error) {
 	if store == nil {
 		return nil, errors.New("console: the store is nil")
 	}
@@ -76,14 +77,16 @@ func New(store storage.Operator, types []outbox.PayloadType, config Config) (*Ha
 	if err != nil {
 		return nil, err
 	}
-	h.store, h.types = store, map[string]outbox.PayloadType{}
+	h.store, h.types = parts.Of(store), map[string]outbox.PayloadType{}
 	for _, t := range types {
 		h.types[t.String()] = t
 	}
-	h.reader = survey.NewReader(store, config.Consumers)
-	h.headers = operation.PropagatedBy(store)
-	h.inbox = contract.Of(store).Inbox
-	h.jobs, _ = store.(operation.JobStore)
+	h.reader = survey.NewReader(h.store, config.Consumers)
+	h.headers = operation.PropagatedBy(h.store)
+	h.inbox = h.store.Inbox
+	if h.store.Jobs != nil {
+		h.jobs = h.store
+	}
 	h.queries.slots = make(chan struct{}, maxRunning)
 	h.recent.sampled = make(chan struct{})
 	return h, nil

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -174,7 +174,7 @@ func first[T any](all []T, n int) (kept []T, more bool) {
 func (r *request) behind(ctx context.Context, of record) ([]record, error) {
 	var s selection
 	s.Key = of.key
-	w := window{after: storage.PageEnd{Seq: of.Seq}, limit: maxRelated + 1}
+	w := window{after: eventstore.PageEnd{Seq: of.Seq}, limit: maxRelated + 1}
 	unordered := func(v record) bool {
 		t, known := r.types[v.Type]
 		return known && t.Ordering == outbox.OrderingNone

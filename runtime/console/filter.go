@@ -10,9 +10,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -91,7 +92,7 @@ func (f *filter) set(name, value string, r *request) (err error) {
 		f.Key, f.Error = terms.Get("key"), terms.Get("error")
 		value = f.Key + f.Error
 	}
-	if err == nil && (value == "" || len(value) > maxTerm || !storage.Storable(value)) {
+	if err == nil && (value == "" || len(value) > maxTerm || !eventstore.Storable(value)) {
 		err = fmt.Errorf("expected 1 to %d bytes of text", maxTerm)
 	}
 	return err

@@ -5,9 +5,11 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/history"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 type keyView struct {
@@ -32,7 +34,7 @@ func (v keyView) Timeline(entries []*history.Entry) timeline {
 // rows are masked as in any list.
 func (r *request) keyPage() error {
 	key := r.form.Get("key")
-	if key == "" || len(key) > maxTerm || !storage.Storable(key) {
+	if key == "" || len(key) > maxTerm || !eventstore.Storable(key) {
 		return invalid("Enter an id, or a key of up to %d bytes.", maxTerm)
 	}
 	v, err := r.await("rows",

@@ -10,7 +10,8 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
 	"github.com/outboxgen/outboxgen/internal/runtime/sizing"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
 const pageSize = 50
@@ -98,7 +99,7 @@ func (r *request) list(l *list) error {
 }
 
 // position checks the parameters that choose a page of a list, and returns the page's start.
-func (r *request) position() (storage.PageEnd, error) {
+func (r *request) position() (eventstore.PageEnd, error) {
 	after, err := operation.ParseCursor(r.form.Get("after"))
 	if err != nil {
 		return after, invalid("The page's position is not valid. Start from the first page.")
@@ -110,7 +111,7 @@ func (r *request) position() (storage.PageEnd, error) {
 }
 
 // fill reads the page of a list that follows a position.
-func (r *request) fill(ctx context.Context, t *table, f filter, after storage.PageEnd) error {
+func (r *request) fill(ctx context.Context, t *table, f filter, after eventstore.PageEnd) error {
 	now, err := r.now(ctx)
 	if err != nil {
 		return err
@@ -175,7 +176,7 @@ func (h *Handler) names(list string) map[string][]string {
 	names := map[string][]string{"consumer": h.reader.ConsumerNames()}
 	add := func(filter, name string) { names[filter] = append(names[filter], name) }
 	if list == "jobs" {
-		for _, t := range h.jobs.JobTypes() {
+		for _, t := range jobs.TypesOf(h.jobs) {
 			add("type", t.String())
 			add("queue", t.Queue)
 		}

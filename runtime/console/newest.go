@@ -6,13 +6,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // probeSize is how many rows each step of the search for a list's end reads.
 const probeSize = 4 * pageSize
 
-func (v record) position() storage.PageEnd { return storage.PageEnd{At: v.At, Seq: v.Seq} }
+func (v record) position() eventstore.PageEnd { return eventstore.PageEnd{At: v.At, Seq: v.Seq} }
 
 // readNewest is read in reverse order: it returns the last rows before w.after.
 func (r *request) readNewest(
@@ -21,7 +21,7 @@ func (r *request) readNewest(
 	t := tail{
 		end: w.after, want: w.limit,
 		byTime: l.Name == "dead" || l.Name == "delayed" || l.Name == "published",
-		read: func(after storage.PageEnd) ([]record, error) {
+		read: func(after eventstore.PageEnd) ([]record, error) {
 			return r.read(ctx, l, s, window{after: after, limit: probeSize})
 		},
 	}
@@ -31,23 +31,25 @@ func (r *request) readNewest(
 // tail finds the end of a list. Stores read only forwards, so it searches for the position from
 // which to read, in a number of steps that is logarithmic in the list's extent.
 type tail struct {
-	read   func(after storage.PageEnd) ([]record, error)
-	end    storage.PageEnd // exclusive; zero for none
+	read   func(after eventstore.PageEnd) ([]record, error)
+	end    eventstore.PageEnd // exclusive; zero for none
 	want   int
 	byTime bool // the list is ordered by time before seq
 }
 
 func (t tail) find() ([]record, error) {
-	rows, err := t.probe(storage.PageEnd{})
+	rows, err := t.probe(eventstore.PageEnd{})
 	if len(rows) == probeSize && t.byTime {
 		span := max(time.Second, rows[probeSize-1].At.Sub(rows[0].At)).Microseconds()
-		rows, err = t.skip(rows, span, func(v record, step int64) storage.PageEnd {
-			return storage.PageEnd{At: time.UnixMicro(v.At.UnixMicro() + step), Seq: math.MinInt64}
+		rows, err = t.skip(rows, span, func(v record, step int64) eventstore.PageEnd {
+			return eventstore.PageEnd{
+				At: time.UnixMicro(v.At.UnixMicro() + step), Seq: math.MinInt64,
+			}
 		})
 	}
 	if err == nil {
-		rows, err = t.skip(rows, probeSize, func(v record, step int64) storage.PageEnd {
-			return storage.PageEnd{At: v.At, Seq: v.Seq + step}
+		rows, err = t.skip(rows, probeSize, func(v record, step int64) eventstore.PageEnd {
+			return eventstore.PageEnd{At: v.At, Seq: v.Seq + step}
 		})
 	}
 	for next := rows; len(next) == probeSize && err == nil; {
@@ -60,7 +62,7 @@ func (t tail) find() ([]record, error) {
 
 // skip moves forwards in growing and then shrinking steps, as long as enough rows remain.
 func (t tail) skip(
-	rows []record, step int64, ahead func(record, int64) storage.PageEnd,
+	rows []record, step int64, ahead func(record, int64) eventstore.PageEnd,
 ) ([]record, error) {
 	for growing := true; len(rows) == probeSize && step > 0; {
 		next, err := t.probe(ahead(rows[0], step))
@@ -81,7 +83,7 @@ func (t tail) skip(
 }
 
 // probe returns the first rows between a position and the end.
-func (t tail) probe(after storage.PageEnd) ([]record, error) {
+func (t tail) probe(after eventstore.PageEnd) ([]record, error) {
 	rows, err := t.read(after)
 	if err != nil {
 		return nil, err

@@ -86,7 +86,7 @@ func (h *Handler) pauser(
 		}
 		return "inbox", h.reader.Pauser(v.Name).SetPaused, nil
 	}
-	if h.jobs == nil || v.Verb == "" || !slices.ContainsFunc(h.jobs.JobTypes(), v.names) {
+	if h.jobs == nil || v.Verb == "" || !slices.ContainsFunc(jobs.TypesOf(h.jobs), v.names) {
 		return "", nil, invalid("This service has no such queue, schedule or action.")
 	}
 	set := jobs.OperatorOf(h.jobs).PauseQueue

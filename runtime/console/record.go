@@ -11,9 +11,10 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -43,7 +44,7 @@ type record struct {
 	unfinished  bool // it is a job that is waiting or running
 
 	// The record was made from one of these.
-	event   *storage.EventStatus
+	event   *eventstore.EventStatus
 	message *inboxstore.DeadMessage
 	job     *jobs.Status
 }
@@ -122,22 +123,22 @@ func (r *request) readEvents(
 	if w.omitsCopies {
 		find = operation.FindPage
 	}
-	page, err := find(ctx, r.store, storage.FindEventsParams{
-		State: storage.State(l.Name), Filter: s.Filter, After: w.after, Limit: w.limit,
+	page, err := find(ctx, r.store, eventstore.FindEventsParams{
+		State: eventstore.State(l.Name), Filter: s.Filter, After: w.after, Limit: w.limit,
 		Payloads: w.payloads, MaxPayload: w.maxPayload,
 	})
 	for _, e := range page.Events {
-		v := r.recordOf(&e.Message, w.payloads && e.Omitted == 0)
+		v := r.recordOf(new(consumerstore.MessageOf(e.Message)), w.payloads && e.Omitted == 0)
 		v.event, v.State, v.Blocking = &e, operation.EventState(&e), r.reader.HoldsKey(&e)
 		v.Seq, v.At, v.Error = e.Seq, e.At, e.Error
 		v.Attempts, v.Replays = int(e.Attempts), int(e.Replays)
 		v.Facts = append(v.Facts, fact{"Shard", strconv.Itoa(int(e.Shard))})
 		switch {
-		case e.State == storage.StateDead:
+		case e.State == eventstore.StateDead:
 			v.Actions = l.Actions
 		case operation.AwaitsRetry(&e):
 			v.due, v.Actions = e.NextAt, l.Actions
-		case e.State == storage.StatePending:
+		case e.State == eventstore.StatePending:
 			v.due = e.NextAt
 		}
 		rows = append(rows, v)

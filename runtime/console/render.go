@@ -21,7 +21,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/offline"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -73,7 +73,7 @@ func (h *Handler) explain(err error) problem {
 		p.Text = "The database did not answer in time, so the result is incomplete. " +
 			history.LockAdvice
 	}
-	if errors.Is(err, storage.ErrUnusable) {
+	if errors.Is(err, eventstore.ErrUnusable) {
 		command := "the verify command"
 		if h.name != "" {
 			command = "verify --store " + h.name

@@ -16,7 +16,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 const (
@@ -54,7 +54,7 @@ func (r *request) readReveal() *reveal {
 
 func checkReason(reason string) error {
 	if strings.TrimSpace(reason) == "" || utf8.RuneCountInString(reason) > maxReason ||
-		!storage.Storable(reason) {
+		!eventstore.Storable(reason) {
 		return invalid("Give a reason of up to %d characters for the audit log.", maxReason)
 	}
 	return nil

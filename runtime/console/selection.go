@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // selection selects the rows of a list, and those of its actions. It adds the conditions that
@@ -63,7 +63,7 @@ func (s selection) String() string {
 
 // window is the part of a list to read.
 type window struct {
-	after    storage.PageEnd
+	after    eventstore.PageEnd
 	limit    int
 	payloads bool
 	// maxPayload, if it is positive, leaves out the payloads that have more bytes.

@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // subjectTerm starts the selection of an erasure's entry.
@@ -23,8 +25,8 @@ const subjectTerm = "subject="
 
 // beginEntry records the erasure before it changes anything.
 func (e *eraser) beginEntry(ctx context.Context) (err error) {
-	e.entry = storage.Action{
-		Actor: storage.Text(cmp.Or(e.Actor, "service")), Reason: storage.Text(e.Reason),
+	e.entry = eventstore.Action{
+		Actor: eventstore.Text(cmp.Or(e.Actor, "service")), Reason: eventstore.Text(e.Reason),
 		Command: "erase", Selection: subjectTerm + e.Subject,
 	}
 	if e.entry.ID, err = uuid.NewV7(); err != nil {
@@ -113,7 +115,7 @@ func eachText(data []byte, f func(string)) {
 // maskSearchTerms removes the search terms that older releases recorded. The rows that a term
 // selected may be gone, so the erasure cannot tell whose data it is.
 func (e *eraser) maskSearchTerms(ctx context.Context) error {
-	return e.rewriteLog(ctx, func(a storage.Action) storage.Action {
+	return e.rewriteLog(ctx, func(a eventstore.Action) eventstore.Action {
 		masked := operation.MaskSelection(a.Selection)
 		if masked != a.Selection && !strings.HasPrefix(a.Selection, subjectTerm) {
 			a.Selection = masked
@@ -130,7 +132,7 @@ func (e *eraser) cleanLog(ctx context.Context, values []string) error {
 	}
 	slices.SortFunc(values, func(a, b string) int { return len(b) - len(a) })
 	e.entry.Reason = maskWords(e.entry.Reason, values, true)
-	return e.rewriteLog(ctx, func(a storage.Action) storage.Action {
+	return e.rewriteLog(ctx, func(a eventstore.Action) eventstore.Action {
 		named := e.subject.occursInText([]byte(a.Reason)) ||
 			strings.HasPrefix(a.Selection+" ", subjectTerm+e.Subject+" ")
 		masked := maskWords(a.Reason, values, named)
@@ -179,7 +181,9 @@ func foldCase(text string) (folded []byte, origins []int) {
 }
 
 // rewriteLog calls edit with every entry of the audit log, and stores those that it changes.
-func (e *eraser) rewriteLog(ctx context.Context, edit func(storage.Action) storage.Action) error {
+func (e *eraser) rewriteLog(
+	ctx context.Context, edit func(eventstore.Action) eventstore.Action,
+) error {
 	for after := (storage.ID{}); ; {
 		page, err := e.db.Actions(ctx, after, pageRows)
 		for i := 0; i < len(page) && err == nil; i++ {

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // choose reports whether to erase a row. If a row with the id remains, it is added to the report.
@@ -13,7 +13,7 @@ func (e *eraser) choose(r *candidate, t *erasestore.Type, owner owner) bool {
 	clearedJob := r.table == erasestore.Jobs && r.finished() && string(r.Payload) == "{}" &&
 		len(r.Result) == 0
 	switch {
-	case clearedEvent && r.state() == string(storage.StateDead):
+	case clearedEvent && r.state() == string(eventstore.StateDead):
 		return true // a relay that was publishing a discarded event has made it a dead letter
 	case clearedJob && t.Kind != "" && e.subject.occursInText([]byte(r.Key)):
 		return true // an erasure that was interrupted has cleared everything but the key
@@ -57,7 +57,7 @@ func (e *eraser) choose(r *candidate, t *erasestore.Type, owner owner) bool {
 
 // isDead reports whether a row waits for an operator.
 func (r *candidate) isDead() bool {
-	return r.state() == string(storage.StateDead) && (r.message == nil || !r.message.Replaying)
+	return r.state() == string(eventstore.StateDead) && (r.message == nil || !r.message.Replaying)
 }
 
 // hasHandlerError reports whether a row stores the error of a job's or consumer's handler.

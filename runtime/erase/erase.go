@@ -15,12 +15,13 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Options configure an erasure. Only Subject is required.
@@ -51,9 +52,13 @@ type Options struct {
 	Service *survey.Service
 }
 
-// Progress has the current Pass and Table of an erasure, and the numbers of rows Scanned and
-// Erased.
-type Progress = erasestore.Progress
+// Progress is the state of a running erasure.
+type Progress struct {
+	Pass    int // from 1
+	Table   string
+	Scanned int // rows, in all passes
+	Erased  int
+}
 
 // Report is the result of an erasure.
 type Report struct {
@@ -152,7 +157,7 @@ const (
 // Rows that remain are not an error; see Report.Complete. After an error, the report has the
 // counts so far.
 func Run(ctx context.Context, store storage.Store, o Options) (Report, error) {
-	return run(ctx, store, nil, o)
+	return run(ctx, parts.Of(store), nil, o)
 }
 
 // InTx is like Run, for a caller that holds tx. In a handler, pass tx.Tx. With large tables, call
@@ -166,11 +171,11 @@ func InTx(ctx context.Context, store storage.Store, tx any, o Options) (Report, 
 	if tx == nil {
 		return Report{}, errors.New("erase: the transaction is nil")
 	}
-	return run(ctx, store, tx, o)
+	return run(ctx, parts.Of(store), tx, o)
 }
 
-func run(ctx context.Context, store storage.Store, tx any, o Options) (Report, error) {
-	source := contract.Of(store).Erasure
+func run(ctx context.Context, store *parts.Store, tx any, o Options) (Report, error) {
+	source := store.Erasure
 	if source == nil {
 		return Report{}, errors.New(`erase: no event or job has a subject; add "subject" to the ` +
 			"catalogue and run outboxgen generate")
@@ -195,6 +200,7 @@ const connectTimeout = 10 * time.Second
 
 // connect chooses the statements that run in tx. See InTx.
 func (e *eraser) connect(ctx context.Context, source erasestore.Source, tx any) (err error) {
+	e.callersTx = tx
 	if e.messages, err = source.Erasure(tx); err != nil {
 		return err
 	}
@@ -216,19 +222,20 @@ func (e *eraser) connect(ctx context.Context, source erasestore.Source, tx any) 
 // eraser is an erasure in progress.
 type eraser struct {
 	Options
-	store    storage.Store
-	db       erasestore.Store
-	tx       any              // of db; nil if each change commits by itself
-	messages erasestore.Store // for dead and waiting messages
-	inTx     bool             // the caller holds a transaction, which messages uses
-	subject  *subject
-	caller   enclosing.Handler // zero unless a handler runs the erasure
+	store     *parts.Store
+	callersTx any // nil unless the erasure was begun by InTx
+	db        erasestore.Store
+	tx        any              // of db; nil if each change commits by itself
+	messages  erasestore.Store // for dead and waiting messages
+	inTx      bool             // the caller holds a transaction, which messages uses
+	subject   *subject
+	caller    enclosing.Handler // zero unless a handler runs the erasure
 
 	consumers  []consumer
 	skipErrors map[string]bool // the consumers for which a discarded event could not be recorded
 
 	report   Report
-	progress erasestore.Progress
+	progress Progress
 	changing bool         // this pass has found a row to erase
 	moved    bool         // the rows that the previous pass listed have gone
 	firsts   []*candidate // see postpone
@@ -236,7 +243,7 @@ type eraser struct {
 
 	awaitsRelay bool // the last pass found a discarded event whose key has the id
 
-	entry   storage.Action      // this erasure's entry in the audit log
+	entry   eventstore.Action   // this erasure's entry in the audit log
 	values  map[string]bool     // personal values that the log has been searched for
 	cleaned map[storage.ID]bool // entries that contained some
 }
@@ -258,7 +265,7 @@ func (e *eraser) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, e.finishEntry(ctx, err)) }()
-	defer e.store.Doorbell().Ring()
+	defer e.store.Doorbell.RingAll()
 	if err := e.maskSearchTerms(ctx); err != nil {
 		return err
 	}

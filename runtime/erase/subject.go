@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
@@ -69,7 +69,7 @@ func newSubject(text string, types []erasestore.Type) (*subject, error) {
 		return nil, errors.New("the subject is empty; pass the person's id")
 	case s.uuid != nil && *s.uuid == uuid.Nil:
 		return nil, errors.New("the subject is the nil UUID; pass the person's id")
-	case len(text) > maxSubjectBytes || !storage.Storable(text):
+	case len(text) > maxSubjectBytes || !eventstore.Storable(text):
 		return nil, fmt.Errorf("the subject must be at most %d bytes of UTF-8", maxSubjectBytes)
 	case !slices.ContainsFunc(kinds, s.fits):
 		return nil, fmt.Errorf("the subject is not of the catalogue's type for subjects: %s",

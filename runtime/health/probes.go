@@ -12,7 +12,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 const databaseTimeout = 2 * time.Second
@@ -26,18 +27,18 @@ func (m *Monitor) Liveness() http.Handler {
 // Readiness returns a handler that responds with 200 if the process has started, is neither stuck
 // nor shutting down, and can use the store's tables within two seconds. Otherwise it responds with
 // 503 and the reason.
-func (m *Monitor) Readiness(store storage.Operator) http.Handler {
+func (m *Monitor) Readiness(store storage.Store) http.Handler {
 	return m.ReadinessOf("", store)
 }
 
 // ReadinessOf is like Readiness, but waits only for the start of one name given to Starting. An
 // empty name stands for all.
-func (m *Monitor) ReadinessOf(name string, store storage.Operator) http.Handler {
+func (m *Monitor) ReadinessOf(name string, store storage.Store) http.Handler {
 	return probe(func(ctx context.Context) error {
 		if err := errors.Join(m.checkRunning(name), m.Check()); err != nil {
 			return err
 		}
-		return checkDatabase(ctx, store)
+		return checkDatabase(ctx, eventstore.Of(store))
 	})
 }
 
@@ -69,20 +70,20 @@ func (m *Monitor) checkRunning(name string) error {
 }
 
 // checkDatabase omits the driver's error, which names hosts and users, as probes are anonymous.
-func checkDatabase(ctx context.Context, store storage.Operator) error {
+func checkDatabase(ctx context.Context, store eventstore.Operator) error {
 	ctx, cancel := context.WithTimeout(ctx, databaseTimeout)
 	defer cancel()
-	switch _, err := store.Inspect(ctx, storage.InspectParams{}); {
+	switch _, err := store.Inspect(ctx, eventstore.InspectParams{}); {
 	case err == nil:
 		return nil
-	case errors.Is(err, storage.ErrUnusable):
+	case errors.Is(err, eventstore.ErrUnusable):
 		return errors.New("the tables do not match this release; run verify")
 	case handlertx.IsDenied(err):
 		if object := deniedObject.FindStringSubmatch(err.Error()); object != nil {
 			return fmt.Errorf("the role lacks a grant on %s %s; run verify", object[1], object[2])
 		}
 		return errors.New("the role lacks a grant; run verify")
-	case errors.As(err, new(storage.RefusedSetting)):
+	case errors.As(err, new(eventstore.RefusedSetting)):
 		return errors.New("a setting or a policy of the database is wrong; run verify")
 	}
 	return errors.New("the database is unreachable or read-only")

@@ -19,7 +19,7 @@ import (
 
 // identify derives the request's secrets and fingerprints. A request without a key gets a random
 // one that expires at once, so that its transaction works like any other.
-func (c *call[Tx]) identify(r Request) (err error) {
+func (c *call) identify(r Request) (err error) {
 	size := len(r.Content.body)
 	if c.keyless = c.OptionalKey && r.Key == ""; c.keyless {
 		r = Request{Scope: r.Scope, Key: uuid.NewString()}
@@ -35,7 +35,7 @@ func (c *call[Tx]) identify(r Request) (err error) {
 }
 
 // record returns the row that stores a.
-func (c *call[Tx]) record(a answer) keystore.Record {
+func (c *call) record(a answer) keystore.Record {
 	if a.fingerprint = c.content.decoded; c.keyless {
 		a = answer{}
 	}

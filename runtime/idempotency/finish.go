@@ -5,54 +5,47 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
-// FinishHandler is like [Handler] for an endpoint with "finish". handle returns the arguments of a
-// job, which is enqueued in its transaction. The job's result is the response, and the key's
-// ttl starts when the job is done. If the job is a duplicate, the request fails with
-// [ErrDuplicateJob].
-func FinishHandler[Tx, In, Args any](
-	store Store[Tx], e *Endpoint, scope func(*http.Request) string,
-	handle func(context.Context, Tx, In) (Args, error),
-	enqueue func(context.Context, Tx, Args, ...jobs.Option) (jobs.Ref, error), opts ...Option,
-) http.Handler {
-	f := newFinisher(store, configure(e, opts), enqueue)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		s := f.forRequest()
-		typed(store, s, scope, func(ctx context.Context, tx Tx, in In) (answer, error) {
-			args, err := handle(ctx, tx, in)
-			if err != nil {
-				return answer{}, err
-			}
-			return f.start(ctx, tx, args, s.hold.job)
-		}).ServeHTTP(w, r)
-	})
+// finisher starts the jobs that finish an endpoint's requests.
+type finisher struct {
+	*settings
+	store     *parts.Store
+	retention time.Duration // of the job
 }
 
-// Finish is like [Do] for an endpoint with "finish", and treats the job as [FinishHandler] does.
-// The result's body is JSON. If the job outlasts the endpoint's wait, Finish returns [ErrInFlight].
-func Finish[Tx any, Args jobs.Args](
-	ctx context.Context, store Store[Tx], e *Endpoint, r Request,
-	handle func(context.Context, Tx) (Args, error), opts ...Option,
+// newFinisher takes a pointer to the zero value of the job's arguments.
+func newFinisher(store storage.Store, e *Endpoint, opts []Option, args any) finisher {
+	s := configure(e, opts)
+	s.OptionalKey = false // a client needs its key to fetch the result
+
+	// The margin keeps the result for longer than the key.
+	retention := s.TTL + s.Timeout + databaseTimeout
+	if args, ok := args.(jobs.Args); ok {
+		retention = max(retention, args.OutboxJob().Type.Retention)
+	}
+	return finisher{s, parts.Of(store), retention}
+}
+
+// do implements Finish.
+func (f finisher) do(
+	ctx context.Context, r Request, handle func(context.Context, any) (jobs.Args, error),
 ) (Result, error) {
-	queue := contract.Of(store).Jobs
-	if queue == nil {
+	if f.store.Jobs == nil {
 		return Result{}, errors.New("idempotency: Finish needs a store with jobs")
 	}
-	f := newFinisher(store, configure(e, opts),
-		func(ctx context.Context, tx Tx, args Args, opts ...jobs.Option) (jobs.Ref, error) {
-			return jobs.Enqueue(ctx, queue, tx, args, opts...)
-		})
+
 	s := f.forRequest()
-	return do(ctx, store, s, r, func(ctx context.Context, tx Tx) (answer, error) {
+	return do(ctx, f.store, s, r, func(ctx context.Context, tx any) (answer, error) {
 		args, err := handle(ctx, tx)
 		if err != nil {
 			return answer{}, err
@@ -61,41 +54,33 @@ func Finish[Tx any, Args jobs.Args](
 	})
 }
 
-// finisher starts the jobs that finish an endpoint's requests.
-type finisher[Tx, Args any] struct {
-	*settings
-	enqueue   func(context.Context, Tx, Args, ...jobs.Option) (jobs.Ref, error)
-	retention time.Duration // of the job
-}
-
-func newFinisher[Tx, Args any](
-	store Store[Tx], s *settings,
-	enqueue func(context.Context, Tx, Args, ...jobs.Option) (jobs.Ref, error),
-) finisher[Tx, Args] {
-	s.OptionalKey = false // a client needs its key to fetch the result
-	if contract.Of(store).HeldKeys == nil {
-		s.log(context.Background(), slog.LevelWarn,
-			"keys can expire before their jobs are done; pass the generated store")
-	}
-	// The margin keeps the result for longer than the key.
-	retention := s.TTL + s.Timeout + databaseTimeout
-	if args, ok := any(new(Args)).(jobs.Args); ok {
-		retention = max(retention, args.OutboxJob().Type.Retention)
-	}
-	return finisher[Tx, Args]{s, enqueue, retention}
+// handler implements FinishHandler.
+func (f finisher) handler(
+	scope func(*http.Request) string, newRequest func() any,
+	handle func(ctx context.Context, tx, in any) (jobs.Args, error),
+) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		s := f.forRequest()
+		start := func(ctx context.Context, tx, in any) (answer, error) {
+			args, err := handle(ctx, tx, in)
+			if err != nil {
+				return answer{}, err
+			}
+			return f.start(ctx, tx, args, s.hold.job)
+		}
+		decoding(f.store, s, scope, newRequest, start).ServeHTTP(w, r)
+	})
 }
 
 // forRequest returns settings that link one request's key to a new job id.
-func (f finisher[Tx, Args]) forRequest() *settings {
+func (f finisher) forRequest() *settings {
 	s := *f.settings
 	s.hold = &hold{job: uuid.Must(uuid.NewV7()), ttl: s.TTL, surplus: f.retention - s.TTL}
 	return &s
 }
 
-func (f finisher[Tx, Args]) start(
-	ctx context.Context, tx Tx, args Args, id uuid.UUID,
-) (answer, error) {
-	ref, err := f.enqueue(ctx, tx, args,
+func (f finisher) start(ctx context.Context, tx any, args jobs.Args, id uuid.UUID) (answer, error) {
+	ref, err := jobs.Enqueue(ctx, f.store, tx, args,
 		jobs.ForRequest(), jobs.WithID(id), jobs.Retain(f.retention))
 	if err == nil && ref.Duplicate {
 		err = ErrDuplicateJob
@@ -110,13 +95,13 @@ func (e *endpoint) needsFinish(layer string) string {
 }
 
 // awaitJob completes an answer with the result of its job.
-func (c *call[Tx]) awaitJob(ctx context.Context, a answer) (answer, error) {
-	if _, ok := c.store.(memoryKeys[Tx]); ok { // the job never runs
+func (c *call) awaitJob(ctx context.Context, a answer) (answer, error) {
+	if _, ok := c.store.Keys.(memoryKeys); ok { // the job never runs
 		return a, ErrInFlight
 	}
-	store := contract.Of(c.store).Jobs
+	store := c.store
 	id, err := uuid.Parse(a.job)
-	if store == nil || err != nil {
+	if store.Jobs == nil || err != nil {
 		return a, unavailable(errors.New("a job finishes this request, and this release has none"))
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.FinishWait+databaseTimeout)

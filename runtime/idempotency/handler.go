@@ -10,55 +10,48 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
-// Handler returns the HTTP handler of an endpoint whose request and response are generated structs.
-// scope returns the caller's stable id. Undeclared errors are logged, and answered with 500.
-func Handler[Tx, In, Out any](
-	store Store[Tx], e *Endpoint, scope func(*http.Request) string,
-	handle func(context.Context, Tx, In) (Out, error), opts ...Option,
+// newHandler implements Handler. The response of respond is a pointer to a generated struct.
+func newHandler(
+	store storage.Store, e *Endpoint, opts []Option, scope func(*http.Request) string,
+	newRequest func() any, respond func(ctx context.Context, tx, in any) (response any, _ error),
 ) http.Handler {
-	return typed(store, configure(e, opts), scope,
-		func(ctx context.Context, tx Tx, in In) (a answer, err error) {
-			out, err := handle(ctx, tx, in)
+	return decoding(parts.Of(store), configure(e, opts), scope, newRequest,
+		func(ctx context.Context, tx, in any) (a answer, _ error) {
+			response, err := respond(ctx, tx, in)
 			if err == nil {
-				a.body, err = payload.Marshal(&out)
+				a.body, err = payload.Marshal(response)
 			}
 			return a, err
 		})
 }
 
-type headerKey struct{}
-
-// ResponseHeader returns the headers that a generated handler will send with a success or a
-// declared error. With any other context, changes to the result have no effect.
-func ResponseHeader(ctx context.Context) http.Header {
-	if h, ok := ctx.Value(headerKey{}).(http.Header); ok {
-		return h
-	}
-	return http.Header{}
-}
-
-func typed[Tx, In any](
-	store Store[Tx], s *settings, scope func(*http.Request) string,
-	handle func(context.Context, Tx, In) (answer, error),
+// decoding returns a handler that decodes each request into a result of newRequest, and passes that
+// pointer to handle.
+func decoding(
+	store *parts.Store, s *settings, scope func(*http.Request) string, newRequest func() any,
+	handle func(ctx context.Context, tx, in any) (answer, error),
 ) http.Handler {
-	s.Request = new(In)
+	s.Request = newRequest()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		serve(store, s, scope, w, r, func(c *Content) handler[Tx] {
+		serve(store, s, scope, w, r, func(c *Content) handler {
 			if r.Header.Get("Content-Type") == "" {
 				c.isJSON = len(c.body) > 0
 			}
 			// Decoding holds no lock, but its error waits until the key is known to be new.
-			var in In
-			invalid, used := s.decode(r, c, &in), false
-			return func(ctx context.Context, tx Tx) (answer, error) {
+			in := newRequest()
+			invalid, used := s.decode(r, c, in), false
+			return func(ctx context.Context, tx any) (answer, error) {
 				if used { // the previous call may have changed it
-					in = *new(In)
-					invalid = s.decode(r, c, &in)
+					in = newRequest()
+					invalid = s.decode(r, c, in)
 				}
-				if used = true; invalid != nil {
+				used = true
+				if invalid != nil {
 					return answer{}, invalid
 				}
 				header := http.Header{"Content-Type": {"application/json"}}
@@ -76,6 +69,17 @@ func typed[Tx, In any](
 			}
 		})
 	})
+}
+
+type headerKey struct{}
+
+// ResponseHeader returns the headers that a generated handler will send with a success or a
+// declared error. With any other context, changes to the result have no effect.
+func ResponseHeader(ctx context.Context) http.Header {
+	if h, ok := ctx.Value(headerKey{}).(http.Header); ok {
+		return h
+	}
+	return http.Header{}
 }
 
 func (e *endpoint) decode(r *http.Request, c *Content, into any) (err error) {

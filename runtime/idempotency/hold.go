@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
-	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 )
 
 // The key of a request with "finish" must last for its ttl after the job is done, which can be at
@@ -46,7 +46,7 @@ func (h hold) expiry(job jobstore.Job, now time.Time) time.Time {
 	switch job.State {
 	case "": // the job was deleted, or the request ended with a stored error
 		return now
-	case jobs.StateDone:
+	case jobstore.Done:
 		return job.AvailableAt.Add(-h.surplus)
 	}
 	return now.Add(h.ttl).Add(holdOffset)
@@ -54,7 +54,7 @@ func (h hold) expiry(job jobstore.Job, now time.Time) time.Time {
 
 // review updates the held keys that are due, and returns them.
 func review(
-	ctx context.Context, s contract.HeldKeys, keys []keystore.KeyExpiry, now time.Time,
+	ctx context.Context, s *parts.Store, keys []keystore.KeyExpiry, now time.Time,
 ) ([]keystore.KeyExpiry, error) {
 	var due []keystore.KeyExpiry
 	var holds []hold
@@ -69,7 +69,7 @@ func review(
 	if len(due) == 0 {
 		return nil, nil
 	}
-	found, err := s.JobStore().Get(ctx, ids, false)
+	found, err := s.Jobs.Get(ctx, ids, false)
 	if err != nil {
 		return nil, err
 	}
@@ -80,23 +80,22 @@ func review(
 	for i, h := range holds {
 		due[i].Next = h.expiry(byID[h.job], now)
 	}
-	return due, s.SetKeyExpiries(ctx, due)
+	return due, s.Keys.SetKeyExpiries(ctx, due)
 }
 
 // reviewDue reviews one chunk, or all, of the held keys that became due within the given time. It
 // reports whether more may remain.
 func reviewDue(
-	ctx context.Context, store keystore.Sweeper, within time.Duration, all bool,
+	ctx context.Context, s *parts.Store, within time.Duration, all bool,
 ) (more bool, _ error) {
-	s := contract.Of(store).HeldKeys
-	if s == nil {
+	if s.Jobs == nil {
 		return false, nil
 	}
-	now, err := s.JobStore().Now(ctx)
+	now, err := s.Jobs.Now(ctx)
 	for again := true; again && err == nil; again = all && more {
 		var keys []keystore.KeyExpiry
 		due := now.Add(holdOffset)
-		keys, err = s.ListKeyExpiries(ctx, due.Add(-within), due, reviewChunk)
+		keys, err = s.Keys.ListKeyExpiries(ctx, due.Add(-within), due, reviewChunk)
 		if err == nil {
 			keys, err = review(ctx, s, keys, now)
 		}
@@ -107,18 +106,18 @@ func reviewDue(
 
 // holdExpired reviews the request's key, and reports whether the answer that the request has read
 // may have expired. After an error the key stays live, which is safe.
-func (c *call[Tx]) holdExpired(ctx context.Context, read answer) bool {
-	s := contract.Of(c.store).HeldKeys
-	if s == nil || c.hold == nil {
+func (c *call) holdExpired(ctx context.Context, read answer) bool {
+	s := c.store
+	if s.Jobs == nil || c.hold == nil {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
 	defer cancel()
-	now, err := s.JobStore().Now(ctx)
+	now, err := s.Jobs.Now(ctx)
 	if err != nil {
 		return false
 	}
-	keys, err := s.ReadKeyExpiry(ctx, c.id)
+	keys, err := s.Keys.ReadKeyExpiry(ctx, c.id)
 	if err != nil {
 		return false
 	}
@@ -133,11 +132,11 @@ func (c *call[Tx]) holdExpired(ctx context.Context, read answer) bool {
 }
 
 // row returns the endpoint column and the lifetime of the request's key.
-func (c *call[Tx]) row() (endpoint string, ttl time.Duration) {
+func (c *call) row() (endpoint string, ttl time.Duration) {
 	if c.keyless {
 		return c.Name, 0
 	}
-	if contract.Of(c.store).HeldKeys != nil && c.hold != nil && c.TTL < holdOffset/4 {
+	if c.store.Jobs != nil && c.hold != nil && c.TTL < holdOffset/4 {
 		return c.hold.format(c.Name), c.TTL + holdOffset
 	}
 	return c.Name, c.TTL

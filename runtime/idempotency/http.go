@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/tracing"
 )
 
@@ -23,9 +24,9 @@ const (
 )
 
 // serve answers an HTTP request. prepare runs before the transaction, and returns its handler.
-func serve[Tx any](
-	store Store[Tx], s *settings, scope func(*http.Request) string,
-	w http.ResponseWriter, r *http.Request, prepare func(*Content) handler[Tx],
+func serve(
+	store *parts.Store, s *settings, scope func(*http.Request) string,
+	w http.ResponseWriter, r *http.Request, prepare func(*Content) handler,
 ) (sent answer) {
 	start, a := time.Now(), panicAnswer
 	if tracer := tracing.Current(); tracer != nil {

@@ -15,14 +15,16 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
 	"github.com/outboxgen/outboxgen/internal/runtime/framework"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Middleware makes an existing handler idempotent. scope returns the caller's stable id. The
 // handler writes through [TxFrom] or Store.Atomically, and its response is held back until the
 // commit. A status of 400 or above rolls its writes back. GET, HEAD and OPTIONS pass through
 // without a transaction. Middleware panics for an endpoint with "finish".
-func Middleware[Tx any](
-	store Store[Tx], e *Endpoint, scope func(*http.Request) string, opts ...Option,
+func Middleware(
+	store storage.Store, e *Endpoint, scope func(*http.Request) string, opts ...Option,
 ) func(http.Handler) http.Handler {
 	s, warning := configure(e, opts), new(sync.Once)
 	s.once = true // routers keep their progress in the request
@@ -30,7 +32,7 @@ func Middleware[Tx any](
 		panic(misuse(s.needsFinish("a middleware")))
 	}
 	return func(next http.Handler) http.Handler {
-		return &middleware[Tx]{s, store, scope, next, warning}
+		return &middleware{s, parts.Of(store), scope, next, warning}
 	}
 }
 
@@ -40,15 +42,15 @@ type MiddlewareFunc = func(
 	scope func(*http.Request) string, opts ...Option,
 ) func(http.Handler) http.Handler
 
-type middleware[Tx any] struct {
+type middleware struct {
 	*settings
-	store   Store[Tx]
+	store   *parts.Store
 	scope   func(*http.Request) string
 	next    http.Handler
 	warning *sync.Once
 }
 
-func (m *middleware[Tx]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if framework.IsSafe(r) {
 		m.next.ServeHTTP(w, r)
 		return
@@ -63,7 +65,7 @@ func (m *middleware[Tx]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // ServeRoute implements framework.Endpoint for the gin and echo adapters.
-func (m *middleware[Tx]) ServeRoute(
+func (m *middleware) ServeRoute(
 	w http.ResponseWriter, r *http.Request, scope func(*http.Request) string,
 	next framework.Handler,
 ) error {
@@ -88,7 +90,7 @@ func (m *middleware[Tx]) ServeRoute(
 }
 
 // serve calls next in the transaction, with a recorder in place of w.
-func (m *middleware[Tx]) serve(
+func (m *middleware) serve(
 	w http.ResponseWriter, r *http.Request, scope func(*http.Request) string,
 	next func(*recorder, *http.Request) (answer, error),
 ) (sent answer) {
@@ -99,7 +101,7 @@ func (m *middleware[Tx]) serve(
 		}
 	}()
 	var hooks responseHooks
-	sent = serve(m.store, m.settings, scope, w, r, func(c *Content) handler[Tx] {
+	sent = serve(m.store, m.settings, scope, w, r, func(c *Content) handler {
 		return m.offerTx(func(ctx context.Context) (answer, error) {
 			inner := r.WithContext(context.WithValue(ctx, responseHooksKey{}, &hooks))
 			inner.Body = io.NopCloser(bytes.NewReader(c.body))
@@ -119,9 +121,9 @@ func (e *endpoint) recorded(rec *recorder) (answer, error) {
 }
 
 // offerTx returns a handler that makes the transaction available to [TxFrom] and calls next.
-func (m *middleware[Tx]) offerTx(next func(context.Context) (answer, error)) handler[Tx] {
-	return func(ctx context.Context, tx Tx) (answer, error) {
-		offer := &offeredTx[Tx]{tx: tx}
+func (m *middleware) offerTx(next func(context.Context) (answer, error)) handler {
+	return func(ctx context.Context, tx any) (answer, error) {
+		offer := &offeredTx{tx: tx}
 		a, err := next(context.WithValue(ctx, txKey(m.Name), offer))
 		if err == nil && a.status < 400 && !offer.taken.Load() && !enclosing.WasJoined(ctx) {
 			m.warning.Do(func() {
@@ -158,16 +160,14 @@ type misuse string
 
 type txKey string
 
-type offeredTx[Tx any] struct {
-	tx    Tx
+type offeredTx struct {
+	tx    any
 	taken atomic.Bool
 }
 
-// TxFrom returns the transaction that the endpoint's [Middleware] put in ctx. It panics if there is
-// none, since the handler would otherwise run unprotected.
-func TxFrom[Tx any](ctx context.Context, e *Endpoint) Tx {
+func txFrom(ctx context.Context, e *Endpoint) any {
 	key := txKey(e.Name)
-	offer, ok := enclosing.Value(ctx, key).(*offeredTx[Tx])
+	offer, ok := enclosing.Value(ctx, key).(*offeredTx)
 	if !ok {
 		panic(misuse("idempotency: the handler is not behind the middleware of " + e.Name))
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // ServeCall implements framework.Endpoint for the gRPC and Connect interceptors.
-func (m *middleware[Tx]) ServeCall(ctx context.Context, c framework.Call) (framework.Reply, error) {
+func (m *middleware) ServeCall(ctx context.Context, c framework.Call) (framework.Reply, error) {
 	start, a := time.Now(), panicAnswer
 	request, err := m.readCall(c)
 	defer func() { m.observe(start, a, err) }()
@@ -43,7 +43,7 @@ func (s *settings) readCall(c framework.Call) (Request, error) {
 	return Request{Scope: c.Scope, Key: key, Content: content}, nil
 }
 
-func (m *middleware[Tx]) callHandler(c framework.Call) handler[Tx] {
+func (m *middleware) callHandler(c framework.Call) handler {
 	return m.offerTx(func(ctx context.Context) (answer, error) {
 		if scrub.IsPersonal(m.Request) {
 			schema := scrub.Schema{Value: m.Request, Public: m.PublicRequest}

@@ -5,33 +5,13 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
-
-// Store keeps idempotency keys. Generated code implements it, and embeds [BaseStore].
-type Store[Tx any] interface {
-	keystore.Store[Tx]
-	keys() *BaseStore
-}
-
-// BaseStore holds a store's state within the process. The zero value is ready for use.
-type BaseStore struct {
-	running     sync.Map // the ids of running requests
-	created     atomic.Int64
-	lastSweep   atomic.Int64 // in Unix seconds
-	lastFull    atomic.Int64 // the same, for the last one that read the index from its start
-	sweepFailed atomic.Bool
-}
-
-func (b *BaseStore) keys() *BaseStore { return b }
-
-var _ interface{ keys() *BaseStore } = (*BaseStore)(nil)
 
 const (
 	sweepChunk   = 1000
@@ -41,14 +21,15 @@ const (
 
 // Sweep deletes all expired keys, in short transactions, and returns their number. Relays call it
 // once a minute, and endpoints delete expired keys as they add new ones.
-func Sweep(ctx context.Context, s keystore.Sweeper) (total int, err error) {
+func Sweep(ctx context.Context, store storage.Store) (total int, err error) {
+	s := parts.Of(store)
 	_, reviewErr := reviewDue(ctx, s, holdOffset/2, true)
 	if handlertx.IsDenied(reviewErr) { // endpoints can read their jobs, and review keys too
 		warnOfDeniedJobs()
 		reviewErr = nil
 	}
 	for {
-		n, err := s.SweepKeys(ctx, sweepChunk)
+		n, err := s.Keys.SweepKeys(ctx, sweepChunk)
 		if total += n; err != nil || n < sweepChunk {
 			return total, errors.Join(err, reviewErr)
 		}
@@ -62,12 +43,12 @@ var warnOfDeniedJobs = sync.OnceFunc(func() {
 
 // sweepIfDue keeps the table bounded in a service without a relay. It runs within a request, so
 // there is no goroutine to stop and short-lived processes sweep too.
-func (c *call[Tx]) sweepIfDue(ctx context.Context) {
-	b, now := c.store.keys(), time.Now().Unix()
-	if b.created.Add(1)%sweepEvery != 0 && now-b.lastSweep.Load() < 60 {
+func (c *call) sweepIfDue(ctx context.Context) {
+	b, now := c.store.Requests, time.Now().Unix()
+	if b.Created.Add(1)%sweepEvery != 0 && now-b.LastSweep.Load() < 60 {
 		return
 	}
-	b.lastSweep.Store(now)
+	b.LastSweep.Store(now)
 	limited, cancel := context.WithTimeout(ctx, sweepTimeout)
 	defer cancel()
 	sweepErr, reviewErr := c.sweepChunk(limited, now)
@@ -80,7 +61,7 @@ func (c *call[Tx]) sweepIfDue(ctx context.Context) {
 	}
 	// One failure is not reported, since the gauge keeps its value until the next request.
 	m := metric.PruningUp.With(1, "idempotency keys")
-	if b.sweepFailed.Swap(sweepErr != nil) && sweepErr != nil {
+	if b.SweepFailed.Swap(sweepErr != nil) && sweepErr != nil {
 		m.Value = 0
 	}
 	if c.observer != nil {
@@ -91,19 +72,19 @@ func (c *call[Tx]) sweepIfDue(ctx context.Context) {
 // sweepChunk deletes and reviews one chunk of keys. An old snapshot keeps the index entries of
 // deleted keys, so it starts at the beginning of the index only once a minute, or if a backlog
 // remains. In between, it looks at the keys that have expired since then.
-func (c *call[Tx]) sweepChunk(ctx context.Context, now int64) (sweepErr, reviewErr error) {
-	b, within, deleted := c.store.keys(), holdOffset/2, 0
-	age := now - b.lastFull.Load()
-	if recent := contract.Of(c.store).RecentKeys; recent != nil && age >= 0 && age < 60 {
+func (c *call) sweepChunk(ctx context.Context, now int64) (sweepErr, reviewErr error) {
+	b, within, deleted := c.store.Requests, holdOffset/2, 0
+	age := now - b.LastFull.Load()
+	if recent := c.store.RecentKeys; recent != nil && age >= 0 && age < 60 {
 		within = time.Duration(age+2) * time.Second // with an allowance for rounding
 		deleted, sweepErr = recent.SweepRecentKeys(ctx, within, sweepChunk)
 	} else {
-		b.lastFull.Store(now)
-		deleted, sweepErr = c.store.SweepKeys(ctx, sweepChunk)
+		b.LastFull.Store(now)
+		deleted, sweepErr = c.store.Keys.SweepKeys(ctx, sweepChunk)
 	}
 	more, reviewErr := reviewDue(ctx, c.store, within, false)
 	if within == holdOffset/2 && (more || deleted == sweepChunk || sweepErr != nil) {
-		b.lastFull.Store(0)
+		b.LastFull.Store(0)
 	}
 	return sweepErr, reviewErr
 }

@@ -7,8 +7,9 @@ import (
 	"sync"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 )
 
@@ -21,28 +22,28 @@ const overlapped = "overlapped:"
 type attempts struct {
 	mu      sync.Mutex
 	running map[*attempt]bool
-	owed    map[inboxstore.EndAttemptParams]bool
+	owed    map[consumerstore.EndAttemptParams]bool
 
 	repaying waits.Mutex
 }
 
 type attempt struct {
-	mark     inboxstore.BeginAttemptParams
+	mark     consumerstore.BeginAttemptParams
 	once     waits.Once // writes the mark, or rules that out
 	isMarked bool
 }
 
-func markOf(p inboxstore.BeginAttemptParams) inboxstore.BeginAttemptParams {
-	return inboxstore.BeginAttemptParams{Consumer: overlapped + p.Consumer, Event: p.Event,
+func markOf(p consumerstore.BeginAttemptParams) consumerstore.BeginAttemptParams {
+	return consumerstore.BeginAttemptParams{Consumer: overlapped + p.Consumer, Event: p.Event,
 		Version: p.Version}
 }
 
-func endOf(p inboxstore.BeginAttemptParams) inboxstore.EndAttemptParams {
-	return inboxstore.EndAttemptParams{Consumer: p.Consumer, Event: p.Event, Version: p.Version}
+func endOf(p consumerstore.BeginAttemptParams) consumerstore.EndAttemptParams {
+	return consumerstore.EndAttemptParams{Consumer: p.Consumer, Event: p.Event, Version: p.Version}
 }
 
 // enter registers an attempt before it is counted, and marks the attempts that now overlap.
-func (i *Inbox[Tx]) enter(ctx context.Context, p inboxstore.BeginAttemptParams) *attempt {
+func (i *engine) enter(ctx context.Context, p consumerstore.BeginAttemptParams) *attempt {
 	a := &attempt{mark: markOf(p)}
 	for _, b := range i.attempts.add(a) {
 		b.once.Do(func() {
@@ -72,7 +73,7 @@ func (all *attempts) add(a *attempt) []*attempt {
 }
 
 // leave unregisters an attempt. The first call returns its mark, if any, for the caller to refund.
-func (all *attempts) leave(a *attempt) []inboxstore.EndAttemptParams {
+func (all *attempts) leave(a *attempt) []consumerstore.EndAttemptParams {
 	all.mu.Lock()
 	delete(all.running, a)
 	all.mu.Unlock()
@@ -80,12 +81,12 @@ func (all *attempts) leave(a *attempt) []inboxstore.EndAttemptParams {
 		return nil
 	}
 	a.isMarked = false
-	return []inboxstore.EndAttemptParams{endOf(a.mark)}
+	return []consumerstore.EndAttemptParams{endOf(a.mark)}
 }
 
 // refundOverlapped refunds an unfinished attempt if it has a mark. It tests for a mark by trying
 // to write it.
-func (i *Inbox[Tx]) refundOverlapped(ctx context.Context, p inboxstore.BeginAttemptParams) error {
+func (i *engine) refundOverlapped(ctx context.Context, p consumerstore.BeginAttemptParams) error {
 	r, err := i.beginAttempt(ctx, markOf(p))
 	switch {
 	case err != nil:
@@ -101,13 +102,13 @@ func (i *Inbox[Tx]) refundOverlapped(ctx context.Context, p inboxstore.BeginAtte
 const maxOwed = 10_000
 
 // refund takes back an attempt that was counted before it began. If that fails, repay tries again.
-func (i *Inbox[Tx]) refund(ctx context.Context, all ...inboxstore.EndAttemptParams) error {
+func (i *engine) refund(ctx context.Context, all ...consumerstore.EndAttemptParams) error {
 	if len(all) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dbcall.Timeout)
 	defer cancel()
-	_, err := i.store.InTx(ctx, inboxstore.InTxParams[Tx]{Run: func(tx Tx) error {
+	_, err := i.store.InTx(ctx, inboxstore.InTxParams[any]{Run: func(tx any) error {
 		for _, p := range all {
 			if _, err := i.store.EndAttempt(ctx, tx, p); err != nil {
 				return err
@@ -121,14 +122,14 @@ func (i *Inbox[Tx]) refund(ctx context.Context, all ...inboxstore.EndAttemptPara
 
 // owe remembers attempts that err may have left counted. Unless they are refunded, their messages
 // look as if they had crashed the process.
-func (all *attempts) owe(err error, refunds ...inboxstore.EndAttemptParams) {
+func (all *attempts) owe(err error, refunds ...consumerstore.EndAttemptParams) {
 	if err == nil || handlertx.IsDenied(err) {
 		return
 	}
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.owed == nil {
-		all.owed = map[inboxstore.EndAttemptParams]bool{}
+		all.owed = map[consumerstore.EndAttemptParams]bool{}
 	}
 	for _, p := range refunds[:min(len(refunds), maxOwed-len(all.owed))] {
 		all.owed[p] = true
@@ -137,7 +138,7 @@ func (all *attempts) owe(err error, refunds ...inboxstore.EndAttemptParams) {
 
 // repay makes the refunds that are owed. Callers take turns, so that none begins an attempt before
 // the refund of its previous one has been written.
-func (i *Inbox[Tx]) repay(ctx context.Context) error {
+func (i *engine) repay(ctx context.Context) error {
 	i.attempts.repaying.Lock()
 	defer i.attempts.repaying.Unlock()
 	if err := ctx.Err(); err != nil {

@@ -9,14 +9,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // batchMember is a delivery that waits for a batch, or is in one.
@@ -39,7 +39,7 @@ type batchResult struct {
 
 // handleInBatch waits for a batch, and starts it if m is its first member. If the batch does not
 // apply m, for example because its commit fails, m is applied alone.
-func (i *Inbox[Tx]) handleInBatch(ctx context.Context, m *outbox.Message) (Outcome, error) {
+func (i *engine) handleInBatch(ctx context.Context, m *outbox.Message) (Outcome, error) {
 	d := &batchMember{ctx: ctx, message: m, result: make(chan batchResult, 1)}
 	result, ok := i.batches.await(d)
 	if !ok {
@@ -83,14 +83,14 @@ var errShortOfTime = errors.New("the message spent part of its time in a batch t
 // applyBatch applies the fresh events of a batch in one transaction, and sends each member its
 // result. No event is applied if a handler or the commit fails, if the batch is too slow, or if a
 // handler ends the goroutine, as t.FailNow does.
-func (i *Inbox[Tx]) applyBatch(batch []*batchMember) {
+func (i *engine) applyBatch(batch []*batchMember) {
 	results, committed := make([]batchResult, len(batch)), false
 	var conflicted atomic.Bool
 	leave := sync.OnceFunc(func() { i.batches.leave(batch, conflicted.Load()) })
 	cancel := share(batch)
 	defer cancel()
 	begun := sync.OnceFunc(func() { i.batches.connecting.Add(-1) })
-	writes := (*doorbell.Bell)(i.store.Doorbell()).Hold()
+	writes := i.parts.Doorbell.Hold()
 	defer func() {
 		writes.End(true) // even after a failure: a handler may have committed
 		begun()
@@ -102,7 +102,7 @@ func (i *Inbox[Tx]) applyBatch(batch []*batchMember) {
 		}
 	}()
 	err := i.inScheduledTx(contextOfAll(batch), schedule.AttemptKey{}, i.batchOptions(batch),
-		func(ctx context.Context, tx Tx) error {
+		func(ctx context.Context, tx any) error {
 			begun()
 			defer context.AfterFunc(ctx, func() {
 				if refusalOf(ctx) != nil {
@@ -133,7 +133,7 @@ func contextOfAll(batch []*batchMember) context.Context {
 
 // batchOptions lets the transaction be idle until the last deadline. After a conflict, the messages
 // are handled singly.
-func (i *Inbox[Tx]) batchOptions(batch []*batchMember) inboxstore.TxOptions {
+func (i *engine) batchOptions(batch []*batchMember) storage.TxOptions {
 	o := i.txOptions(batch[0].ctx)
 	o.Repeatable, o.Retry = false, false
 	for _, d := range batch {
@@ -162,14 +162,14 @@ func share(batch []*batchMember) (cancel func()) {
 //
 // A batch that has become slow calls no further handlers, and leaves their messages to be handled
 // singly. It calls giveUp only if one handler is too slow, because all calls then repeat.
-func (i *Inbox[Tx]) claimAndCallEach(
-	tx Tx, batch []*batchMember, results []batchResult, giveUp func(),
+func (i *engine) claimAndCallEach(
+	tx any, batch []*batchMember, results []batchResult, giveUp func(),
 ) error {
 	began, least := time.Now(), i.leastSlowTimeout(batch[0].ctx)
 	progressed, done := i.batches.slowTimeout.watch(least, len(batch), giveUp)
 	defer done()
-	p := inboxstore.BeginBatchParams{Settings: i.settings, Consumer: i.consumer}
-	claims := make([]inboxstore.ClaimParams, len(batch))
+	p := consumerstore.BeginBatchParams{Settings: i.settings, Consumer: i.consumer}
+	claims := make([]consumerstore.ClaimParams, len(batch))
 	for n, d := range batch {
 		p.Events = append(p.Events, d.message.ID)
 		claims[n] = i.stored.ClaimOf(d.ctx, d.message)
@@ -178,7 +178,7 @@ func (i *Inbox[Tx]) claimAndCallEach(
 		}
 	}
 	shared, err := i.store.BeginBatch(contextOfAll(batch), tx, p)
-	if errors.Is(err, storage.ErrUnsupported) {
+	if errors.Is(err, eventstore.ErrUnsupported) {
 		i.refusal.Store(&err)
 	}
 	if err != nil {
@@ -202,7 +202,7 @@ func (i *Inbox[Tx]) claimAndCallEach(
 		}
 		results[n].applied = true // if the batch commits
 		started := time.Now()
-		err = i.callHandler(d.shared, joinableTx[Tx]{tx, d.tries.Next()}, d.message)
+		err = i.callHandler(d.shared, joinableTx{tx, d.tries.Next()}, d.message)
 		if err != nil {
 			results[n].wasSlow = d.shared.Err() != nil
 			if d.ctx.Err() != nil {
@@ -215,24 +215,16 @@ func (i *Inbox[Tx]) claimAndCallEach(
 }
 
 // batchRefusal returns the reason why Config.Batch or Config.Set has no effect, or nil.
-func (i *Inbox[Tx]) batchRefusal() error {
+func (i *engine) batchRefusal() error {
 	if err := i.refusal.Load(); err != nil {
 		return *err
 	}
 	return nil
 }
 
-// KeepSettings names the custom PostgreSQL settings, such as app.region, that the hooks of the
-// connection pool set. It returns the inbox. Call it before the inbox handles messages.
-//
-// Settings are reset between the handlers of a batch, and PostgreSQL cannot list the custom ones
-// that must be restored. On a pool with hooks, such as AfterConnect, each message therefore has its
-// own transaction unless KeepSettings is called, without arguments if the hooks set none. Do not
-// call it if a hook derives settings from the context of a message. On any pool, also name the
-// custom settings that a wrapper of the store sets in InTx, or a batch loses them.
-func (i *Inbox[Tx]) KeepSettings(names ...string) *Inbox[Tx] {
+// KeepSettings implements [Inbox.KeepSettings].
+func (i *engine) KeepSettings(names ...string) {
 	i.settings = append([]string{}, names...)
-	return i
 }
 
 // An inbox runs minBatches at a time. Each message costs a round trip, so it runs up to maxBatches
@@ -263,7 +255,7 @@ func admit(n int) int {
 // None waits for a batch to fill: messages gather while others are being handled.
 type batches struct {
 	size        int          // of a batch, at most
-	unlimited   atomic.Bool  // see inboxstore.BeginBatchResult.Unlimited
+	unlimited   atomic.Bool  // see consumerstore.BeginBatchResult.Unlimited
 	connecting  atomic.Int64 // batches that have no transaction yet
 	slowTimeout slowTimeout
 

@@ -9,12 +9,10 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
-	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
-	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
@@ -29,7 +27,7 @@ const (
 )
 
 // callHandler is the handlerCall that runs the route of a message outside a set.
-func (i *Inbox[Tx]) callHandler(ctx context.Context, tx joinableTx[Tx], m *outbox.Message) error {
+func (i *engine) callHandler(ctx context.Context, tx joinableTx, m *outbox.Message) error {
 	return i.callOrAbandon(ctx, m, func(w watcher) error { return i.callRoute(ctx, tx, m, nil, w) })
 }
 
@@ -40,7 +38,7 @@ func (i *Inbox[Tx]) callHandler(ctx context.Context, tx joinableTx[Tx], m *outbo
 //
 // Middleware may give the handler a context that ends sooner. The function call passes that
 // context to its watcher, which is nil without the setting.
-func (i *Inbox[Tx]) callOrAbandon(
+func (i *engine) callOrAbandon(
 	ctx context.Context, m *outbox.Message, call func(watcher) error,
 ) error {
 	i.calledAt.Store(time.Now().UnixNano())
@@ -75,8 +73,8 @@ func (i *Inbox[Tx]) callOrAbandon(
 
 // callRoute runs the middleware and the route. It returns a panic as an error, so that the
 // transaction is rolled back and the process continues. The seat is nil outside a set.
-func (i *Inbox[Tx]) callRoute(
-	ctx context.Context, tx joinableTx[Tx], m *outbox.Message, s *seat, watch watcher,
+func (i *engine) callRoute(
+	ctx context.Context, tx joinableTx, m *outbox.Message, s *seat, watch watcher,
 ) (err error) {
 	defer func() {
 		if value := recover(); value != nil {
@@ -84,7 +82,7 @@ func (i *Inbox[Tx]) callRoute(
 		}
 		err = waiting.Clean(ctx, m, err)
 	}()
-	ctx = outbox.ContextWithTraceparent(ctx, m.Headers[storage.HeaderTraceparent])
+	ctx = outbox.ContextWithTraceparent(ctx, m.Headers[eventstore.HeaderTraceparent])
 	route := i.routes[m.TypeName()]
 	if s == nil { // otherwise callSet has opened it
 		tx.Open(tx.raw)
@@ -109,7 +107,7 @@ func (i *Inbox[Tx]) callRoute(
 	if s != nil { // callSet calls the store's middleware, once for the whole set
 		err = next(i.withSeat(ctx, s))
 	} else {
-		err = i.bell().CallHandler(ctx, tx.raw, func(inner context.Context) error {
+		err = i.parts.CallHandler(ctx, tx.raw, func(inner context.Context) error {
 			return watch.below(ctx, next)(i.withSeat(inner, nil))
 		})
 	}
@@ -120,17 +118,15 @@ func (i *Inbox[Tx]) callRoute(
 	return explainTimeout(ctx, ctx.Err())
 }
 
-func (i *Inbox[Tx]) bell() *doorbell.Bell { return (*doorbell.Bell)(i.store.Doorbell()) }
-
 // handlerContext returns a context with which Store.Atomically joins tx on the consumer's behalf.
-func (i *Inbox[Tx]) handlerContext(
-	ctx context.Context, tx joinableTx[Tx], cause outbox.ID,
+func (i *engine) handlerContext(
+	ctx context.Context, tx joinableTx, cause outbox.ID,
 ) context.Context {
 	if o := i.observerIn(ctx); o != nil {
 		ctx = outbox.ContextWithObserver(ctx, o)
 	}
 	return tx.Context(ctx, enclosing.Handler{
-		Store: i.store.Doorbell(), Kind: "consumer", Name: i.consumer, Cause: cause,
+		Store: i.parts.Instance, Kind: "consumer", Name: i.consumer, Cause: cause,
 		Emits: i.config.Emits,
 	})
 }
@@ -151,7 +147,7 @@ func explainTimeout(ctx context.Context, err error) error {
 
 // abandon gives up on a handler. If too many are running already, it waits, and reports false if
 // the handler ends meanwhile.
-func (i *Inbox[Tx]) abandon(ctx context.Context, m *outbox.Message, ended <-chan struct{}) bool {
+func (i *engine) abandon(ctx context.Context, m *outbox.Message, ended <-chan struct{}) bool {
 	n := i.abandoned.Add(1)
 	for ; n > maxAbandoned; n = i.abandoned.Add(1) {
 		i.abandoned.Add(-1)
@@ -161,12 +157,12 @@ func (i *Inbox[Tx]) abandon(ctx context.Context, m *outbox.Message, ended <-chan
 		case <-time.After(abandonAfter):
 		}
 	}
-	log := delivery.LoggerOf(slog.Default(), i, m)
+	log := delivery.LoggerOf(slog.Default(), m, i.config.Propagated(m))
 	log.WarnContext(ctx, "inbox: a handler ignores the end of its context, so its transaction was "+
 		"rolled back without waiting for it; pass the context to every call that can block",
 		"consumer", i.consumer, "handlers", n)
 	// The delivery ends now, but status must list the handler until it has returned.
-	running := env.BeginAttempt(context.WithoutCancel(ctx), i.consumer, m)
+	running := delivery.BeginAttempt(context.WithoutCancel(ctx), i.consumer, m)
 	go func() {
 		<-ended
 		running.End(nil)

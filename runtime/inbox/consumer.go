@@ -9,31 +9,30 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/presence"
 )
 
-// Consumer returns the name under which the inbox records events.
-func (i *Inbox[Tx]) Consumer() string { return i.consumer }
+// Consumer implements [Inbox.Consumer].
+func (i *engine) Consumer() string { return i.consumer }
 
-// Handles reports whether the consumer handles any version of an event, such as order.placed.
-func (i *Inbox[Tx]) Handles(event string) bool { return i.names[event] }
+// Handles implements [Inbox.Handles].
+func (i *engine) Handles(event string) bool { return i.names[event] }
 
-// LastSeen returns how long ago any process ran the consumer, to within a minute. It reports false
-// if there is no record, as for an inbox without Config.Catalogue or Config.Sources.
-func (i *Inbox[Tx]) LastSeen(ctx context.Context) (ago time.Duration, seen bool, _ error) {
+// LastSeen implements [Inbox.LastSeen].
+func (i *engine) LastSeen(ctx context.Context) (ago time.Duration, seen bool, _ error) {
 	return i.notices.LastSeen(ctx, slices.Sorted(maps.Keys(i.names)))
 }
 
-// Member describes the inbox to the webhook and local transports. Applications do not need it.
-func (i *Inbox[Tx]) Member() presence.Member {
+// Member implements [Inbox.Member].
+func (i *engine) Member() any {
 	events := slices.Sorted(maps.Keys(i.names))
 	if len(i.wireNames()) > 0 {
 		events = slices.Insert(events, 0, presence.Foreign)
 	}
 	return presence.Member{
-		Name: i.consumer, Events: events, Store: i.store, Poll: i.notices.Poll,
-		ProbeNotices: i.probeNotices, FindPool: i.findPool,
+		Name: i.consumer, Events: events, Store: i.parts, Poll: i.notices.Poll,
+		ProbeNotices: i.probeNotices, Slots: i.parts.Slots,
 	}
 }
 
-func (i *Inbox[Tx]) probeNotices(ctx context.Context) error {
+func (i *engine) probeNotices(ctx context.Context) error {
 	if !i.usesNotices() {
 		return nil
 	}

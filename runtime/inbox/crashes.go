@@ -9,7 +9,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -34,17 +34,17 @@ func withRedelivery(ctx context.Context, redelivered bool) context.Context {
 
 // isSuspect reports whether an attempt at m must be counted before it begins, because the process
 // may not survive it. Only redelivered messages cost that statement.
-func (i *Inbox[Tx]) isSuspect(ctx context.Context, m *outbox.Message) bool {
+func (i *engine) isSuspect(ctx context.Context, m *outbox.Message) bool {
 	return i.config.MaxAttempts > 0 && i.routes[m.TypeName()] != nil &&
 		delivery.From(ctx).Redelivered
 }
 
 // countAndAttempt counts an attempt at a suspect message, and then applies the message alone. A
 // message that has an unfinished attempt runs in isolation, or fails if it has no attempts left.
-func (i *Inbox[Tx]) countAndAttempt(ctx context.Context, m *outbox.Message) (Outcome, error) {
+func (i *engine) countAndAttempt(ctx context.Context, m *outbox.Message) (Outcome, error) {
 	// A handler may give another message to an inbox, which would wait for this one.
 	ctx = withRedelivery(ctx, false)
-	p := inboxstore.BeginAttemptParams{Consumer: i.consumer, Event: m.RecordID(),
+	p := consumerstore.BeginAttemptParams{Consumer: i.consumer, Event: m.RecordID(),
 		Version: m.Version}
 	if err := i.repay(ctx); err != nil {
 		return OutcomeFailed, i.failure(m, false, err)
@@ -99,7 +99,7 @@ var processIsolation = make(chan struct{}, 1)
 
 // isolate waits until m, which has an unfinished attempt, is the only such message that any
 // consumer handles. If the process dies again, the others are then not blamed.
-func (i *Inbox[Tx]) isolate(ctx context.Context, m *outbox.Message) (release func(), _ error) {
+func (i *engine) isolate(ctx context.Context, m *outbox.Message) (release func(), _ error) {
 	// Another delivery that is still running has not failed, and must not be counted twice.
 	if busy, err := i.isInFlight(ctx, m); busy || err != nil {
 		return nil, cmp.Or(err, ErrInFlight)
@@ -115,18 +115,18 @@ func (i *Inbox[Tx]) isolate(ctx context.Context, m *outbox.Message) (release fun
 
 // failInterrupted fails m without calling its handler, unless the claim shows that another delivery
 // is handling m or has applied it.
-func (i *Inbox[Tx]) failInterrupted(ctx context.Context, m *outbox.Message) (Outcome, error) {
+func (i *engine) failInterrupted(ctx context.Context, m *outbox.Message) (Outcome, error) {
 	return i.applyOrRecordFailure(ctx, m,
-		func(context.Context, joinableTx[Tx], *outbox.Message) error { return ErrInterrupted })
+		func(context.Context, joinableTx, *outbox.Message) error { return ErrInterrupted })
 }
 
 // beginAttempt outlasts ctx by a second. An attempt that the database counted but did not confirm
 // would look like a crash.
-func (i *Inbox[Tx]) beginAttempt(
-	ctx context.Context, p inboxstore.BeginAttemptParams,
-) (inboxstore.BeginAttemptResult, error) {
+func (i *engine) beginAttempt(
+	ctx context.Context, p consumerstore.BeginAttemptParams,
+) (consumerstore.BeginAttemptResult, error) {
 	if err := ctx.Err(); err != nil {
-		return inboxstore.BeginAttemptResult{}, err
+		return consumerstore.BeginAttemptResult{}, err
 	}
 	longer, cancel := waits.Linger(ctx, time.Second)
 	defer cancel()
@@ -136,12 +136,12 @@ func (i *Inbox[Tx]) beginAttempt(
 }
 
 // isInFlight reports whether another delivery of the event is being handled.
-func (i *Inbox[Tx]) isInFlight(ctx context.Context, m *outbox.Message) (bool, error) {
-	claim, err := i.stored.Probe(ctx, func(tx Tx) (inboxstore.Claim, error) {
+func (i *engine) isInFlight(ctx context.Context, m *outbox.Message) (bool, error) {
+	claim, err := i.stored.Probe(ctx, func(tx any) (consumerstore.Claim, error) {
 		claimed, err := i.claim(ctx, tx, m)
 		return claimed.Claim, err
 	})
-	return claim == inboxstore.ClaimInFlight, err
+	return claim == consumerstore.ClaimInFlight, err
 }
 
 // The rest of this file serves consumers without Config.MaxAttempts. For them, counting every
@@ -184,7 +184,7 @@ func (w *crashWatch) wants(m *outbox.Message, isStored bool) bool {
 // Package waiting counts the crashes of replays.
 //
 // The names that only generated code calls are outside the compatibility promise.
-func (i *Inbox[Tx]) mayHaveCrashed(ctx context.Context, m *outbox.Message) bool {
+func (i *engine) mayHaveCrashed(ctx context.Context, m *outbox.Message) bool {
 	info := delivery.From(ctx)
 	if !info.Redelivered || info.Nested || i.routes[m.TypeName()] == nil {
 		return false
@@ -195,10 +195,10 @@ func (i *Inbox[Tx]) mayHaveCrashed(ctx context.Context, m *outbox.Message) bool 
 
 // sampleAndAttempt counts the attempt in advance if m is in the sample, and isolates m if it has an
 // unfinished attempt. Any other message keeps its set or batch.
-func (i *Inbox[Tx]) sampleAndAttempt(
+func (i *engine) sampleAndAttempt(
 	ctx context.Context, m *outbox.Message, at *place,
 ) (Outcome, error) {
-	p := inboxstore.BeginAttemptParams{Consumer: i.consumer, Event: m.RecordID(),
+	p := consumerstore.BeginAttemptParams{Consumer: i.consumer, Event: m.RecordID(),
 		Version: m.Version}
 	switch counted, crashed := i.sampleAttempt(ctx, m, p); {
 	case crashed && at.follows():
@@ -213,8 +213,8 @@ func (i *Inbox[Tx]) sampleAndAttempt(
 
 // sampleAttempt counts the attempt if m is in the sample or a crash is known, unless m already has
 // an unfinished attempt. After an error m runs uncounted, so the consumer needs no further grant.
-func (i *Inbox[Tx]) sampleAttempt(
-	ctx context.Context, m *outbox.Message, p inboxstore.BeginAttemptParams,
+func (i *engine) sampleAttempt(
+	ctx context.Context, m *outbox.Message, p consumerstore.BeginAttemptParams,
 ) (counted, crashed bool) {
 	w, row := &i.crashes, i.stored.PassOf(ctx, m).Row
 	select {
@@ -246,13 +246,14 @@ func (i *Inbox[Tx]) sampleAttempt(
 }
 
 // countUnlessApplied skips duplicates, because they would fill the sample after a crash.
-func (i *Inbox[Tx]) countUnlessApplied(
-	ctx context.Context, p inboxstore.BeginAttemptParams,
+func (i *engine) countUnlessApplied(
+	ctx context.Context, p consumerstore.BeginAttemptParams,
 ) (counted, crashed bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	known,
-		err := i.store.Handled(ctx, inboxstore.HandledParams{Consumer: p.Consumer, Event: p.Event})
+		err := i.store.Handled(ctx,
+		consumerstore.HandledParams{Consumer: p.Consumer, Event: p.Event})
 	if err != nil || known.Handled {
 		return false, false, err
 	}
@@ -265,8 +266,8 @@ func (i *Inbox[Tx]) countUnlessApplied(
 
 // isolateAndAttempt applies a message with an unfinished attempt in isolation. If that has already
 // ended in a crash, the message fails once, so that it waits like any other failing message.
-func (i *Inbox[Tx]) isolateAndAttempt(
-	ctx context.Context, m *outbox.Message, p inboxstore.BeginAttemptParams,
+func (i *engine) isolateAndAttempt(
+	ctx context.Context, m *outbox.Message, p consumerstore.BeginAttemptParams,
 ) (Outcome, error) {
 	ctx = withRedelivery(ctx, false) // as in countAndAttempt
 	release, err := i.isolate(ctx, m)

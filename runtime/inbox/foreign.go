@@ -10,15 +10,12 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/external"
 	"github.com/outboxgen/outboxgen/internal/runtime/incoming"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// HandleUnreadable is Handle for a message with an invalid attribute, which reason describes. The
-// handler is not called. As with an undecodable payload, the message goes to the dead inbox, where
-// an operator can discard it or replay it without that attribute. A Handler that wraps an Inbox
-// should forward this method; otherwise subscribers leave such messages with the broker.
-func (i *Inbox[Tx]) HandleUnreadable(
+// HandleUnreadable implements [Inbox.HandleUnreadable].
+func (i *engine) HandleUnreadable(
 	ctx context.Context, m *outbox.Message, reason error,
 ) (Outcome, error) {
 	if i.excludes(m) {
@@ -45,7 +42,7 @@ func (i *Inbox[Tx]) HandleUnreadable(
 		ctx = i.stored.PassingHold(ctx, m)
 	}
 	outcome, err := i.applyOrRecordFailure(ctx, m,
-		func(context.Context, joinableTx[Tx], *outbox.Message) error {
+		func(context.Context, joinableTx, *outbox.Message) error {
 			return fmt.Errorf("%w: %w", ErrUndecodable, reason)
 		})
 	i.measure(ctx, m, began, outcome, err)
@@ -55,27 +52,27 @@ func (i *Inbox[Tx]) HandleUnreadable(
 // claimWithFormerID claims both ids of m, so that subscribers of either release see the other's
 // work. A former id can be a position, which another message reuses if the topic is created again.
 // A third record therefore marks the former id as migrated, after which only ID decides.
-func (i *Inbox[Tx]) claimWithFormerID(
-	ctx context.Context, tx Tx, m *outbox.Message,
-) (inboxstore.Claim, error) {
+func (i *engine) claimWithFormerID(
+	ctx context.Context, tx any, m *outbox.Message,
+) (consumerstore.Claim, error) {
 	var seen [3]bool
-	p, unseen := i.stored.ClaimOf(ctx, m), inboxstore.ClaimFresh
+	p, unseen := i.stored.ClaimOf(ctx, m), consumerstore.ClaimFresh
 	for n, id := range []outbox.ID{m.ID, m.FormerID, uuid.NewSHA1(m.FormerID, []byte("migrated"))} {
 		p.Event = id
 		c, err := i.store.Claim(ctx, tx, p)
-		if err != nil || c.Claim == inboxstore.ClaimInFlight {
-			return inboxstore.ClaimInFlight, err
+		if err != nil || c.Claim == consumerstore.ClaimInFlight {
+			return consumerstore.ClaimInFlight, err
 		}
-		seen[n] = c.Claim == inboxstore.ClaimDuplicate
-		if c.Claim == inboxstore.ClaimHeld {
-			unseen = inboxstore.ClaimHeld
+		seen[n] = c.Claim == consumerstore.ClaimDuplicate
+		if c.Claim == consumerstore.ClaimHeld {
+			unseen = consumerstore.ClaimHeld
 		}
 	}
 	switch current, former, migrated := seen[0], seen[1], seen[2]; {
 	case former && !migrated && sharesFormerID(m):
-		return inboxstore.ClaimDuplicate, errFormerDuplicate
+		return consumerstore.ClaimDuplicate, errFormerDuplicate
 	case current || former && !migrated:
-		return inboxstore.ClaimDuplicate, nil
+		return consumerstore.ClaimDuplicate, nil
 	}
 	return unseen, nil
 }

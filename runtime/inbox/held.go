@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -15,8 +15,8 @@ import (
 var errAwaitsOperator = errors.New("it is not retried; replay, park or discard it")
 
 // failurePolicy returns what becomes of m if the consumer gives up on it.
-func (i *Inbox[Tx]) failurePolicy(m *outbox.Message) Policy {
-	if !inboxstore.Holds(&i.config) {
+func (i *engine) failurePolicy(m *outbox.Message) Policy {
+	if !i.config.HoldsKeys() {
 		return i.config.OnFailure
 	}
 	if m.Key == "" || i.isUnordered(m) {
@@ -27,7 +27,7 @@ func (i *Inbox[Tx]) failurePolicy(m *outbox.Message) Policy {
 
 // isUnordered reports whether the key of m only selects a partition. The consumer knows that only
 // of its own service's events.
-func (i *Inbox[Tx]) isUnordered(m *outbox.Message) bool {
+func (i *engine) isUnordered(m *outbox.Message) bool {
 	if m.Source != i.config.Catalogue.Service {
 		return false
 	}
@@ -42,10 +42,10 @@ func (i *Inbox[Tx]) isUnordered(m *outbox.Message) bool {
 // refuseIfHeld returns the error for a delivery or retry of m, if its row in the dead inbox waits
 // for an operator. The row may be nil. A message that a replay has just applied is not refused,
 // because its claim will find it to be a duplicate.
-func (i *Inbox[Tx]) refuseIfHeld(
+func (i *engine) refuseIfHeld(
 	ctx context.Context, m *outbox.Message, row *inboxstore.DeadMessage,
 ) error {
-	if row == nil || !inboxstore.IsHeld(&i.config, row) || i.isHandled(ctx, m.RecordID()) {
+	if row == nil || !i.forStored.IsHeld(row) || i.isHandled(ctx, m.RecordID()) {
 		return nil
 	}
 	return i.failure(m, false, i.markBlocked(m, errAwaitsOperator))

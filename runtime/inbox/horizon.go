@@ -8,7 +8,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 )
 
@@ -38,22 +38,23 @@ type horizonReading struct {
 }
 
 // isOld returns the delivery's publish time, and whether its record could have been deleted.
-func (i *Inbox[Tx]) isOld(ctx context.Context) (time.Time, bool) {
+func (i *engine) isOld(ctx context.Context) (time.Time, bool) {
 	t := delivery.From(ctx).Published
 	return t, !t.IsZero() &&
 		time.Since(t) > min(shortestPurge, cmp.Or(i.config.Retention, shortestPurge))
 }
 
 // refreshHorizon has its own transaction, which a missing privilege would abort.
-func (i *Inbox[Tx]) refreshHorizon(ctx context.Context) error {
+func (i *engine) refreshHorizon(ctx context.Context) error {
 	last := i.horizon.Load()
-	isRecent := last != nil && time.Since(last.at) < inboxstore.UpkeepInterval
+	isRecent := last != nil && time.Since(last.at) < consumerstore.UpkeepInterval
 	if _, old := i.isOld(ctx); !old || isRecent {
 		return nil
 	}
 	now := horizonReading{at: time.Now()}
-	err := dbcall.InBriefTx(ctx, i.store, func(tx Tx) error {
-		r, err := i.store.ReadHorizon(ctx, tx, inboxstore.ReadHorizonParams{Consumer: i.consumer})
+	err := dbcall.InBriefTx(ctx, i.store, func(tx any) error {
+		r, err := i.store.ReadHorizon(ctx, tx,
+			consumerstore.ReadHorizonParams{Consumer: i.consumer})
 		now.handledAt, now.readable = r.HandledAt, err == nil
 		return err
 	})
@@ -66,7 +67,7 @@ func (i *Inbox[Tx]) refreshHorizon(ctx context.Context) error {
 
 // checkHorizon returns errForgotten if the delivery's record may have been deleted. It follows the
 // claim, because the horizon advances before each deletion.
-func (i *Inbox[Tx]) checkHorizon(ctx context.Context, tx Tx) error {
+func (i *engine) checkHorizon(ctx context.Context, tx any) error {
 	published, old := i.isOld(ctx)
 	last := i.horizon.Load()
 	if !old || last == nil || !last.readable {
@@ -74,7 +75,8 @@ func (i *Inbox[Tx]) checkHorizon(ctx context.Context, tx Tx) error {
 	}
 	handledAt := last.handledAt // recent enough for an operator's purge
 	if retention := i.config.Retention; retention > 0 && time.Since(published) > retention {
-		r, err := i.store.ReadHorizon(ctx, tx, inboxstore.ReadHorizonParams{Consumer: i.consumer})
+		r, err := i.store.ReadHorizon(ctx, tx,
+			consumerstore.ReadHorizonParams{Consumer: i.consumer})
 		if err != nil {
 			return err
 		}
@@ -87,12 +89,12 @@ func (i *Inbox[Tx]) checkHorizon(ctx context.Context, tx Tx) error {
 }
 
 // checkHorizonAlone is checkHorizon for a delivery without a transaction.
-func (i *Inbox[Tx]) checkHorizonAlone(ctx context.Context) error {
+func (i *engine) checkHorizonAlone(ctx context.Context) error {
 	if _, old := i.isOld(ctx); !old {
 		return nil
 	}
 	if err := i.refreshHorizon(ctx); err != nil {
 		return err
 	}
-	return dbcall.InBriefTx(ctx, i.store, func(tx Tx) error { return i.checkHorizon(ctx, tx) })
+	return dbcall.InBriefTx(ctx, i.store, func(tx any) error { return i.checkHorizon(ctx, tx) })
 }

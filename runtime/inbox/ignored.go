@@ -23,7 +23,7 @@ type ignoredVersions struct {
 
 // countIgnored keeps the counts of ignored messages that status shows. An unknown version that
 // precedes the known one is counted at first, and taken off once the known one has arrived.
-func (i *Inbox[Tx]) countIgnored(ctx context.Context, m *outbox.Message, outcome Outcome) {
+func (i *engine) countIgnored(ctx context.Context, m *outbox.Message, outcome Outcome) {
 	if outcome != OutcomeIgnored {
 		if i.config.Unknown == PolicyIgnore && i.routes[m.TypeName()] != nil {
 			for _, kind := range i.ignored.take(m.ID) {

@@ -19,13 +19,6 @@ type Middleware func(
 	ctx context.Context, m *outbox.Message, next func(ctx context.Context) error,
 ) error
 
-// Use adds middleware, outermost first, and returns the inbox. Call it before the inbox handles
-// messages.
-func (i *Inbox[Tx]) Use(middleware ...Middleware) *Inbox[Tx] {
-	i.middleware = append(i.middleware, middleware...)
-	return i
-}
-
 // Timeout returns middleware that cancels the handler's context after limit. A resulting error
 // counts as an attempt. With Config.CancelSlowAfter, so does a handler that is still running two
 // seconds later, whose transaction is rolled back.
@@ -49,14 +42,4 @@ func Logging(logger *slog.Logger) Middleware {
 		}
 		return err
 	}
-}
-
-// Intercept replaces each route with around(route) and returns the inbox. Call it before the inbox
-// handles messages. The new route runs in the handler's transaction, and can measure handlers or
-// inject failures in tests.
-func (i *Inbox[Tx]) Intercept(around func(Route[Tx]) Route[Tx]) *Inbox[Tx] {
-	for typeName, route := range i.routes {
-		i.routes[typeName] = around(route)
-	}
-	return i
 }

@@ -10,23 +10,22 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/tracing"
 )
 
-// Observe reports the outcome of each delivery to o and returns the inbox. Call it before the inbox
-// handles messages.
-func (i *Inbox[Tx]) Observe(o metrics.Observer) *Inbox[Tx] {
+// Observe implements [Inbox.Observe].
+func (i *engine) Observe(o metrics.Observer) {
 	i.observer = o
-	return i
 }
 
 // observerIn returns the inbox's own observer, or else that of the running command, or nil.
-func (i *Inbox[Tx]) observerIn(ctx context.Context) metrics.Observer {
+func (i *engine) observerIn(ctx context.Context) metrics.Observer {
 	if i.observer != nil {
 		return i.observer
 	}
@@ -34,7 +33,7 @@ func (i *Inbox[Tx]) observerIn(ctx context.Context) metrics.Observer {
 }
 
 // measure reports the outcome and duration of a delivery.
-func (i *Inbox[Tx]) measure(
+func (i *engine) measure(
 	ctx context.Context, m *outbox.Message, began time.Time, outcome Outcome, err error,
 ) {
 	if errors.Is(err, delivery.ErrNotStarted) { // the delivery continues with its next offer
@@ -59,7 +58,7 @@ func (i *Inbox[Tx]) measure(
 	hasFailed := err != nil && !errors.Is(err, ErrInFlight) && !delivery.IsSnooze(err)
 	if outcome == OutcomeParked || hasFailed {
 		env.From(ctx).Failed(m.ID, "consumer "+i.consumer, outcomeLabel(outcome, err),
-			m.Headers[storage.HeaderTraceparent])
+			m.Headers[eventstore.HeaderTraceparent])
 	}
 	if outcome == OutcomeApplied {
 		o.Observe(metric.HandleTime.With(time.Since(began).Seconds(), i.consumer, typeName))
@@ -72,7 +71,7 @@ func (i *Inbox[Tx]) measure(
 
 // reportTimes lets status suggest batches. The arguments are the times at which a transaction that
 // has just committed was requested, called its handler, and got the handler's result.
-func (i *Inbox[Tx]) reportTimes(ctx context.Context, began, called, returned time.Time) {
+func (i *engine) reportTimes(ctx context.Context, began, called, returned time.Time) {
 	if r := env.From(ctx).Reporter; r != nil && i.batches == nil && i.sets == nil {
 		r.AppliedSingly(i.consumer, time.Since(began), returned.Sub(called), time.Since(returned))
 	}
@@ -95,22 +94,22 @@ func outcomeLabel(outcome Outcome, err error) string {
 // maxDeadCount is the number of dead messages beyond which they are counted less often.
 const maxDeadCount = 10_000
 
-func (i *Inbox[Tx]) countStored(
+func (i *engine) countStored(
 	ctx context.Context, f inboxstore.Filter,
-) (inboxstore.CountDeadMessagesResult, error) {
+) (consumerstore.CountDeadMessagesResult, error) {
 	i.census.ContinueDuring(ctx)
 	return dbcall.Do(ctx, i.countAllStored, f)
 }
 
-func (i *Inbox[Tx]) countAllStored(
+func (i *engine) countAllStored(
 	ctx context.Context, f inboxstore.Filter,
-) (inboxstore.CountDeadMessagesResult, error) {
+) (consumerstore.CountDeadMessagesResult, error) {
 	return census.Count(ctx, &i.census, fmt.Sprint("messages ", f.Consumer, " ", f.State),
 		maxDeadCount,
-		func(ctx context.Context, limit int) (r inboxstore.CountDeadMessagesResult, rows int,
+		func(ctx context.Context, limit int) (r consumerstore.CountDeadMessagesResult, rows int,
 			err error) {
 			r, err = i.store.CountDeadMessages(ctx,
-				inboxstore.CountDeadMessagesParams{Filter: f, Limit: limit})
+				consumerstore.CountDeadMessagesParams{Filter: f, Limit: limit})
 			for _, c := range r.Counts {
 				rows += c.Messages
 			}
@@ -120,7 +119,7 @@ func (i *Inbox[Tx]) countAllStored(
 
 // measureDead sets the gauges of the dead inbox, to zero if it is empty. It leaves them to a
 // service's monitor if that counts the consumer's messages.
-func (i *Inbox[Tx]) measureDead(ctx context.Context) error {
+func (i *engine) measureDead(ctx context.Context) error {
 	o := i.observerIn(ctx)
 	if o == nil {
 		return nil
@@ -147,7 +146,7 @@ func (i *Inbox[Tx]) measureDead(ctx context.Context) error {
 	return i.measureWaiting(ctx, o)
 }
 
-func (i *Inbox[Tx]) measureWaiting(ctx context.Context, o metrics.Observer) error {
+func (i *engine) measureWaiting(ctx context.Context, o metrics.Observer) error {
 	r, err := i.countStored(ctx,
 		inboxstore.Filter{Consumer: i.consumer, State: inboxstore.StateWaiting})
 	if err != nil {
@@ -165,7 +164,7 @@ func (i *Inbox[Tx]) measureWaiting(ctx context.Context, o metrics.Observer) erro
 }
 
 // measureCompleteness reports whether a count of stored messages stopped at its limit.
-func (i *Inbox[Tx]) measureCompleteness(o metrics.Observer) {
+func (i *engine) measureCompleteness(o metrics.Observer) {
 	m := metric.CountIncomplete.With(0, "consumer "+i.consumer)
 	if i.census.Partial() {
 		m.Value = 1
@@ -174,7 +173,7 @@ func (i *Inbox[Tx]) measureCompleteness(o metrics.Observer) {
 }
 
 // measurePruning reports whether expired records were deleted, if they expire.
-func (i *Inbox[Tx]) measurePruning(ctx context.Context, err error) {
+func (i *engine) measurePruning(ctx context.Context, err error) {
 	if o := i.observerIn(ctx); o != nil && i.config.Retention > 0 {
 		m := metric.PruningUp.With(0, "consumer "+i.consumer)
 		if err == nil {
@@ -185,7 +184,7 @@ func (i *Inbox[Tx]) measurePruning(ctx context.Context, err error) {
 }
 
 // startSpan starts the span of a delivery or replay, unless the consumer ignores the event.
-func (i *Inbox[Tx]) startSpan(
+func (i *engine) startSpan(
 	ctx context.Context, m *outbox.Message,
 ) (context.Context, tracing.Span) {
 	tracer := tracing.Current()

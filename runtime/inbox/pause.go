@@ -7,25 +7,22 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 )
 
-// SetPaused pauses or resumes the consumer in every process that runs it with package service.
-// The inbox itself still handles the messages that it is given, but Upkeep runs no handlers.
-func (i *Inbox[Tx]) SetPaused(ctx context.Context, paused bool) error {
+// SetPaused implements [Inbox.SetPaused].
+func (i *engine) SetPaused(ctx context.Context, paused bool) error {
 	if err := i.notices.SetPaused(ctx, paused); err != nil {
 		return fmt.Errorf("inbox: pause or resume consumer %s: %w", i.consumer, err)
 	}
 	return nil
 }
 
-// Paused reports whether the consumer is paused. It returns false if the database role may not
-// read the table inbox_attempt.
-func (i *Inbox[Tx]) Paused(ctx context.Context) (bool, error) {
+// Paused implements [Inbox.Paused].
+func (i *engine) Paused(ctx context.Context) (bool, error) {
 	paused, _, err := i.notices.Paused(ctx)
 	return paused, err
 }
 
-// KeepPause is Paused for a process that stops its subscriber during a pause. It then stands in for
-// Upkeep: it renews the pause, and tells other releases which events this one handles.
-func (i *Inbox[Tx]) KeepPause(ctx context.Context) (bool, error) {
+// KeepPause implements [Inbox.KeepPause].
+func (i *engine) KeepPause(ctx context.Context) (bool, error) {
 	paused, age, err := i.notices.Paused(ctx)
 	if !paused {
 		return false, err
@@ -37,7 +34,7 @@ func (i *Inbox[Tx]) KeepPause(ctx context.Context) (bool, error) {
 }
 
 // checkPause is Paused with a time limit, for Upkeep to call before it runs a handler.
-func (i *Inbox[Tx]) checkPause(ctx context.Context) (bool, error) {
+func (i *engine) checkPause(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, dbcall.Timeout)
 	defer cancel()
 	return i.Paused(ctx)

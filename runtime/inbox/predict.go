@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/external"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -12,26 +11,27 @@ import (
 // Predict describes the result of a first delivery of m while no other release is running, without
 // using the database. Unreadable is the reason why m or its payload cannot be read, or nil. The
 // result is handled, ignored, parked, blocked or waiting.
-func (i commands[Tx]) Predict(m *outbox.Message, unreadable error) (result, reason string) {
+func (c *Commands) Predict(m *outbox.Message, unreadable error) (result, reason string) {
 	switch {
-	case i.excludes(m):
+	case c.inbox.excludes(m):
 		return "ignored", "it is for another consumer, or precedes this one's starting point"
 	case m.Type == external.Untyped:
 		return "parked", unreadable.Error()
-	case !i.names[m.Type] && !i.isNew(m):
+	case !c.inbox.names[m.Type] && !c.inbox.isNew(m):
 		return "ignored", "the consumer does not handle the type " + external.WireType(m.Type)
-	case !i.acceptsSource(m):
+	case !c.inbox.acceptsSource(m):
 		return "parked", waiting.ErrUnexpectedSource.Error()
-	case i.routes[m.TypeName()] == nil:
+	case c.inbox.routes[m.TypeName()] == nil:
 		results := [...]string{
-			inboxstore.PolicyDefault: "waiting", PolicyWait: "waiting", PolicyPark: "parked",
+			PolicyDefault: "waiting", PolicyWait: "waiting", PolicyPark: "parked",
 			PolicyIgnore: "ignored",
 		}
-		return results[i.config.Unknown], "this release does not know the event or its version"
+		return results[c.inbox.config.Unknown],
+			"this release does not know the event or its version"
 	case unreadable == nil:
 		return "handled", ""
-	case i.failurePolicy(m) == PolicyHold,
-		i.failurePolicy(m) == PolicyBlock && !errors.Is(unreadable, external.ErrUnreadable):
+	case c.inbox.failurePolicy(m) == PolicyHold,
+		c.inbox.failurePolicy(m) == PolicyBlock && !errors.Is(unreadable, external.ErrUnreadable):
 		return "blocked", unreadable.Error()
 	}
 	return "parked", unreadable.Error()

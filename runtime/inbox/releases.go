@@ -20,26 +20,26 @@ import (
 const newEventGrace = time.Minute
 
 // usesNotices reports whether the inbox knows where its events come from, as generated ones do.
-func (i *Inbox[Tx]) usesNotices() bool {
+func (i *engine) usesNotices() bool {
 	return i.config.Catalogue.Service != "" || len(i.config.Sources) > 0
 }
 
 // handled describes this release to the others.
-func (i *Inbox[Tx]) handled(ctx context.Context) (presence.Handled, error) {
+func (i *engine) handled(ctx context.Context) (presence.Handled, error) {
 	respectsHolds, err := i.stored.ProbeHolds(ctx)
 	names := slices.AppendSeq(i.wireNames(), maps.Keys(i.names))
 	slices.Sort(names)
 	return presence.Handled{Events: names, RespectsHolds: respectsHolds}, err
 }
 
-func (i *Inbox[Tx]) reannounce(ctx context.Context) error {
+func (i *engine) reannounce(ctx context.Context) error {
 	if !i.usesNotices() {
 		return nil
 	}
 	return i.notices.Reannounce(ctx)
 }
 
-func (i *Inbox[Tx]) holdsIgnored(ctx context.Context) (bool, error) {
+func (i *engine) holdsIgnored(ctx context.Context) (bool, error) {
 	if !i.usesNotices() {
 		return false, nil
 	}
@@ -49,7 +49,7 @@ func (i *Inbox[Tx]) holdsIgnored(ctx context.Context) (bool, error) {
 // unknownPolicy returns the policy for an event of which this release handles no version. It is
 // Config.Unknown, but a stored message is not ignored: only a release that wanted it can have
 // stored it.
-func (i *Inbox[Tx]) unknownPolicy(ctx context.Context) Policy {
+func (i *engine) unknownPolicy(ctx context.Context) Policy {
 	if i.config.Unknown == PolicyIgnore && i.stored.IsStored(ctx) {
 		return PolicyWait
 	}
@@ -58,14 +58,14 @@ func (i *Inbox[Tx]) unknownPolicy(ctx context.Context) Policy {
 
 // isNew reports whether m is an event of the consumer's own service that only a newer release
 // knows.
-func (i *Inbox[Tx]) isNew(m *outbox.Message) bool {
+func (i *engine) isNew(m *outbox.Message) bool {
 	return m.Source != "" && m.Source == i.config.Catalogue.Service && !i.catalogue[m.Type] &&
 		i.expects(m.Source)
 }
 
 // ignoreUnlessWanted ignores an event of which this release handles no version, unless another
 // release may handle it.
-func (i *Inbox[Tx]) ignoreUnlessWanted(ctx context.Context, m *outbox.Message) (Outcome, error) {
+func (i *engine) ignoreUnlessWanted(ctx context.Context, m *outbox.Message) (Outcome, error) {
 	if !i.usesNotices() || i.unknownPolicy(ctx) == PolicyIgnore {
 		return OutcomeIgnored, nil
 	}
@@ -88,7 +88,7 @@ var errUnhandled = errors.New("no running release handles the event; " +
 // isWanted reports whether a release that handles m is running, or may be about to start. It
 // returns errUnhandled if none has started within newEventGrace, or if m is waiting for one that
 // has been rolled back.
-func (i *Inbox[Tx]) isWanted(ctx context.Context, m *outbox.Message) (bool, error) {
+func (i *engine) isWanted(ctx context.Context, m *outbox.Message) (bool, error) {
 	switch running, age, err := i.notices.Wanted(ctx, i.announcedName(m.Type, m.Topic)); {
 	case err != nil || running:
 		return err == nil, err

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -34,7 +34,7 @@ var (
 // If the search fails, m is handled, unless its id is known to be stored. The returned context
 // marks a blocked message as a redelivery, because it may have crashed the process, and a relay
 // forgets its attempts when it retries early.
-func (i *Inbox[Tx]) checkRepeat(
+func (i *engine) checkRepeat(
 	ctx context.Context, m *outbox.Message, p *place,
 ) (_ context.Context, _ Outcome, isSettled bool, _ error) {
 	info := delivery.From(ctx)
@@ -68,7 +68,7 @@ func (i *Inbox[Tx]) checkRepeat(
 	case !ok && mayBeCorrected && view.Has(m.ID):
 		return ctx, OutcomeFailed, true, i.failure(m, false, errUncompared)
 	case isSuperseded:
-		log := delivery.LoggerOf(slog.Default(), i, m)
+		log := delivery.LoggerOf(slog.Default(), m, i.config.Propagated(m))
 		log.WarnContext(ctx, "inbox: dropped a message, because "+
 			"a later payload with its id is dead or waiting", "consumer", i.consumer)
 		return ctx, OutcomeDuplicate, true, nil
@@ -89,7 +89,7 @@ func (i *Inbox[Tx]) checkRepeat(
 // withoutSuperseded returns the members of a set that no stored message corrects. It checks those
 // that follow another in their run, because checkRepeat would need a query for each of them. The
 // members that it leaves out are offered again, and checkRepeat then decides.
-func (i *Inbox[Tx]) withoutSuperseded(members []*member) []*member {
+func (i *engine) withoutSuperseded(members []*member) []*member {
 	var suspects []*member
 	var ids []outbox.ID
 	var view *waiting.DeadView

@@ -55,7 +55,7 @@ func (r *restrictions) scopeOf(event schedule.AttemptKey) batchScope {
 
 // mayJoin reports whether this attempt at m may join a batch or set. An event that needs two claims
 // may not.
-func (i *Inbox[Tx]) mayJoin(ctx context.Context, m *outbox.Message) bool {
+func (i *engine) mayJoin(ctx context.Context, m *outbox.Message) bool {
 	p := i.stored.PassOf(ctx, m)
 	hasOneClaim := m.RecordID() == m.ID && !waiting.HasFormerID(m)
 	return i.refusal.Load() == nil && i.routes[m.TypeName()] != nil && hasOneClaim &&
@@ -65,7 +65,7 @@ func (i *Inbox[Tx]) mayJoin(ctx context.Context, m *outbox.Message) bool {
 // recordSharedFailure records the failure of a message that was offered to a batch or set. A
 // timeout can end before a slow batch or set gives up, so a message that ran out of time is handled
 // singly from now on. Otherwise healthy and hanging messages could keep timing out together.
-func (i *Inbox[Tx]) recordSharedFailure(
+func (i *engine) recordSharedFailure(
 	ctx context.Context, m *outbox.Message, failed *HandlerError,
 ) (Outcome, error) {
 	timedOut := ctx.Err() == context.DeadlineExceeded || errors.Is(failed, context.DeadlineExceeded)
@@ -77,7 +77,7 @@ func (i *Inbox[Tx]) recordSharedFailure(
 
 // markDelayed marks the error of a delivery that timed out because it waited for other handlers.
 // If no handler has been called for two timeouts, the database is the more probable cause.
-func (i *Inbox[Tx]) markDelayed(ctx context.Context, err error) {
+func (i *engine) markDelayed(ctx context.Context, err error) {
 	failed, ok := err.(*HandlerError)
 	if !ok || failed.Called || !errors.Is(err, context.DeadlineExceeded) {
 		return

@@ -8,7 +8,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/external"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -18,57 +17,57 @@ type router interface {
 	// Route returns the inbox for m, and the context in which to use it until done is called.
 	Route(
 		ctx context.Context, m *outbox.Message,
-	) (_ context.Context, _ inboxstore.Maintained, done func(), _ error)
+	) (_ context.Context, _ Maintained, done func(), _ error)
 	// Prepare sets a function that is called before each use of an inbox.
-	Prepare(func(inboxstore.Maintained))
+	Prepare(func(Maintained))
 	// Each runs run for an inbox whenever it has messages in the database, and calls visit, if it
 	// is set, now and then for the others. It returns once ctx has ended and they have returned.
-	Each(ctx context.Context, run func(context.Context, inboxstore.Maintained),
-		visit func(context.Context, inboxstore.Maintained) error)
+	Each(ctx context.Context, run func(context.Context, Maintained),
+		visit func(context.Context, Maintained) error)
 }
 
 func maintainRouted(ctx context.Context, logger *slog.Logger, r router) {
-	r.Each(ctx, func(ctx context.Context, m inboxstore.Maintained) { maintain(ctx, logger, m) },
+	r.Each(ctx, func(ctx context.Context, m Maintained) { maintain(ctx, logger, m) },
 		upkeepOf)
 }
 
 // routedRetrier gives each inbox of a router its own Retrier.
 type routedRetrier struct {
 	router router
-	config inboxstore.RetryConfig
+	config RetryConfig
 	slots  chan struct{} // a semaphore for the retries of all stores
 	mu     sync.Mutex    // held while a Retrier is created
 }
 
-func newRoutedRetrier(r router, config inboxstore.RetryConfig) *routedRetrier {
+func newRoutedRetrier(r router, config RetryConfig) *routedRetrier {
 	// All stores share Concurrency. Each leaves some of it, so that one store's slow retries do not
 	// stop those of others.
 	slots := make(chan struct{}, max(1, config.Concurrency))
 	config.Concurrency -= max(1, config.Concurrency/7)
 	all := &routedRetrier{router: r, config: config, slots: slots}
-	r.Prepare(func(m inboxstore.Maintained) { all.of(m) }) // ByTopic affects every claim
+	r.Prepare(func(m Maintained) { all.of(m) }) // ByTopic affects every claim
 	return all
 }
 
 // of returns the Retrier of an inbox, or nil if it cannot have one.
-func (all *routedRetrier) of(m inboxstore.Maintained) *retrier {
+func (all *routedRetrier) of(m Maintained) *Retrier {
 	i, ok := m.(holder)
 	if !ok {
 		return nil
 	}
-	if r := i.lastRetrier(); r != nil && r.owner == all {
+	if r := i.untyped().lastRetrier(); r != nil && r.owner == all {
 		return r
 	}
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if r := i.lastRetrier(); r != nil && r.owner == all {
+	if r := i.untyped().lastRetrier(); r != nil && r.owner == all {
 		return r
 	}
-	return i.newRetrier(all.config, all)
+	return i.untyped().newRetrier(all.config, all)
 }
 
 func (all *routedRetrier) run(ctx context.Context) {
-	all.router.Each(ctx, func(ctx context.Context, m inboxstore.Maintained) {
+	all.router.Each(ctx, func(ctx context.Context, m Maintained) {
 		if r := all.of(m); r != nil {
 			r.Run(ctx)
 		}
@@ -103,9 +102,8 @@ func (all *routedRetrier) store(
 	return 0, nil
 }
 
-// Ignores reports whether no running release of the consumer has a use for m. It stores nothing.
-// Package service calls it for a message that belongs to none of its stores.
-func (i *Inbox[Tx]) Ignores(ctx context.Context, m *outbox.Message) bool {
+// Ignores implements [Inbox.Ignores].
+func (i *engine) Ignores(ctx context.Context, m *outbox.Message) bool {
 	switch {
 	case i.excludes(m):
 		return true

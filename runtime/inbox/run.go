@@ -11,7 +11,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -23,7 +22,7 @@ import (
 // remaining messages must be offered again.
 func HandleRun(
 	ctx context.Context, attempts iter.Seq[func(context.Context) (Outcome, error)],
-) (results []inboxstore.Result) {
+) (results []Result) {
 	r := newRun()
 	var places []*place
 	for attempt := range attempts {
@@ -76,7 +75,7 @@ func (r *run) add(s *sets, d *member) {
 
 // place connects one attempt of HandleRun with the inbox that it reaches.
 type place struct {
-	inboxstore.Result
+	Result
 	run                    *run
 	taken                  atomic.Bool // handlers may pass their context to another inbox
 	joined, released, done chan struct{}
@@ -108,7 +107,7 @@ func (r *run) admits(p *place) bool {
 
 // takePlace returns the delivery's place in a run, if any. It reports false if m can neither join
 // its predecessors nor be ignored, and must therefore wait for them.
-func (i *Inbox[Tx]) takePlace(ctx context.Context, m *outbox.Message) (*place, bool) {
+func (i *engine) takePlace(ctx context.Context, m *outbox.Message) (*place, bool) {
 	p, _ := delivery.From(ctx).Place.(*place)
 	if p == nil || i.sets == nil || p.taken.Swap(true) {
 		return nil, true
@@ -122,7 +121,7 @@ func (i *Inbox[Tx]) takePlace(ctx context.Context, m *outbox.Message) (*place, b
 }
 
 // mayShareSet reports whether two messages have the same handler and the same tenant.
-func (i *Inbox[Tx]) mayShareSet(a, b *outbox.Message) bool {
+func (i *engine) mayShareSet(a, b *outbox.Message) bool {
 	differs := func(header string) bool { return a.Headers[header] != b.Headers[header] }
 	return a.Type == b.Type && a.Version == b.Version &&
 		!slices.ContainsFunc(i.headersOfSet(), differs)

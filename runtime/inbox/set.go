@@ -30,7 +30,7 @@ type member struct {
 // handleInSet waits until m has been in a set. The first message of a run that the set leaves
 // pending is applied alone, so only a lone event is charged an attempt. Its successors are offered
 // again. Attempts, parking and holds therefore have no special case for sets.
-func (i *Inbox[Tx]) handleInSet(
+func (i *engine) handleInSet(
 	ctx context.Context, m *outbox.Message, p *place,
 ) (Outcome, error) {
 	d := &member{ctx: ctx, message: m, pass: i.stored.PassOf(ctx, m)}
@@ -66,7 +66,7 @@ func (i *Inbox[Tx]) handleInSet(
 }
 
 // applySet applies the members that no correction supersedes. It calls release if it is slow.
-func (i *Inbox[Tx]) applySet(members []*member, release func()) {
+func (i *engine) applySet(members []*member, release func()) {
 	defer time.AfterFunc(minSlowTimeout, release).Stop()
 	i.applyOrBisect(i.withoutSuperseded(members), time.Now())
 }
@@ -74,12 +74,12 @@ func (i *Inbox[Tx]) applySet(members []*member, release func()) {
 // applyOrBisect applies members in one transaction, and bisects them if the handler or the commit
 // fails. Members that must be handled singly stay pending, as do their successors. If the halves
 // fail slowly, counting from began, each key continues by itself.
-func (i *Inbox[Tx]) applyOrBisect(members []*member, began time.Time) {
+func (i *engine) applyOrBisect(members []*member, began time.Time) {
 	members = eligible(members)
 	if len(members) < 2 {
 		return
 	}
-	t := &setTx[Tx]{Inbox: i, members: members}
+	t := &setTx{engine: i, members: members}
 	if time.Since(began) > i.leastSlowTimeout(members[0].ctx) {
 		t.giveUp(func() {})
 	}

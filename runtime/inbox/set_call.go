@@ -66,7 +66,7 @@ type seat struct {
 type seatKey struct{}
 
 // withSeat returns the context for a route. Without s, the event forms a set of its own.
-func (i *Inbox[Tx]) withSeat(ctx context.Context, s *seat) context.Context {
+func (i *engine) withSeat(ctx context.Context, s *seat) context.Context {
 	if s == nil {
 		return context.WithValue(ctx, seatKey{}, i.withHeadersOfSet(ctx))
 	}
@@ -105,8 +105,8 @@ func (c *setCall) finish() error {
 }
 
 // callSet passes members through their middleware and routes to one call of the handler.
-func (i *Inbox[Tx]) callSet(
-	ctx context.Context, tx joinableTx[Tx], members []*member, watch watcher,
+func (i *engine) callSet(
+	ctx context.Context, tx joinableTx, members []*member, watch watcher,
 ) (err error) {
 	set := &setCall{size: len(members)}
 	tx.Open(tx.raw)
@@ -130,7 +130,7 @@ func (i *Inbox[Tx]) callSet(
 		return cleanSet(members, set.finish())
 	}
 
-	err = i.bell().CallHandler(i.handlerContext(ctx, tx, outbox.ID{}), tx.raw,
+	err = i.parts.CallHandler(i.handlerContext(ctx, tx, outbox.ID{}), tx.raw,
 		func(ctx context.Context) error {
 			set.ctx = ctx
 			return from(0)

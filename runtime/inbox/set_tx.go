@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
@@ -20,8 +20,8 @@ import (
 var errExcluded = errors.New("inbox: the set must be claimed again without some events")
 
 // setTx is one transaction of a set.
-type setTx[Tx any] struct {
-	*Inbox[Tx]
+type setTx struct {
+	*engine
 	members []*member
 	gaveUp  atomic.Bool // it was cancelled because it was slow
 
@@ -33,7 +33,7 @@ type setTx[Tx any] struct {
 
 // claimAndCall claims the members and calls their handler in a new transaction. It uses at most
 // half of the time that they have left, so that they can still be handled singly.
-func (t *setTx[Tx]) claimAndCall() (err error) {
+func (t *setTx) claimAndCall() (err error) {
 	all := make([]context.Context, len(t.members))
 	for n, d := range t.members {
 		all[n] = d.ctx
@@ -47,7 +47,7 @@ func (t *setTx[Tx]) claimAndCall() (err error) {
 	}
 	ctx, stop := t.stored.WhileUnchanged(ctx, rowsOf(t.members)...)
 	defer stop()
-	writes := (*doorbell.Bell)(t.store.Doorbell()).Hold()
+	writes := t.parts.Doorbell.Hold()
 	defer func() { writes.End(err == nil) }()
 	var tries enclosing.Tries
 	defer tries.End(false) // a handler may end the goroutine
@@ -57,7 +57,7 @@ func (t *setTx[Tx]) claimAndCall() (err error) {
 	if t.hasOneKey() {
 		first = t.members[0].pass.Key(t.members[0].message)
 	}
-	err = t.inScheduledTx(ctx, first, options, func(ctx context.Context, tx Tx) error {
+	err = t.inScheduledTx(ctx, first, options, func(ctx context.Context, tx any) error {
 		_, done := t.sets.slowTimeout.watch(t.leastSlowTimeout(ctx), len(t.members),
 			func() { t.giveUp(cancel) })
 		defer done()
@@ -74,14 +74,14 @@ func (t *setTx[Tx]) claimAndCall() (err error) {
 		}
 		t.called = true
 		writes.Watch(tx)
-		joinable := joinableTx[Tx]{tx, tries.Next()}
+		joinable := joinableTx{tx, tries.Next()}
 		fresh := t.fresh // an abandoned handler outlives this try
 		return t.callOrAbandon(ctx, fresh[0].message,
 			func(w watcher) error { return t.callSet(ctx, joinable, fresh, w) })
 	})
 	tries.End(err == nil && t.called)
 	if err == nil && t.due > 0 {
-		t.store.Doorbell().Ring()
+		t.parts.Doorbell.RingAll()
 	}
 	if context.Cause(ctx) == waiting.ErrRowChanged || err == errCrowded {
 		t.gaveUp.Store(true)
@@ -89,10 +89,10 @@ func (t *setTx[Tx]) claimAndCall() (err error) {
 	return dbcall.MarkTimeout(ctx, err)
 }
 
-func (t *setTx[Tx]) hasOneKey() bool { return t.members[0].run == t.members[len(t.members)-1].run }
+func (t *setTx) hasOneKey() bool { return t.members[0].run == t.members[len(t.members)-1].run }
 
 // giveUp stops a slow set from delaying other keys. A set of one key may continue.
-func (t *setTx[Tx]) giveUp(cancel context.CancelFunc) {
+func (t *setTx) giveUp(cancel context.CancelFunc) {
 	if !t.hasOneKey() {
 		t.sets.warning.Do(func() {
 			slog.Warn("inbox: a slow set was split by key; if its duration is normal, raise "+
@@ -114,14 +114,15 @@ func rowsOf(members []*member) (rows []*inboxstore.DeadMessage) {
 }
 
 // claimAll returns each member's claim, or zero if it was not tried. It redispatches duplicates.
-func (t *setTx[Tx]) claimAll(ctx context.Context, tx Tx) ([]inboxstore.Claim, error) {
-	params := make([]inboxstore.ClaimParams, len(t.members))
+func (t *setTx) claimAll(ctx context.Context, tx any) ([]consumerstore.Claim, error) {
+	params := make([]consumerstore.ClaimParams, len(t.members))
 	for n, d := range t.members {
 		params[n] = t.stored.ClaimOf(d.ctx, d.message)
 	}
 	r, err := t.store.ClaimSet(ctx, tx,
-		inboxstore.ClaimSetParams{Consumer: t.consumer, Events: params})
-	claims, bulk := make([]inboxstore.Claim, len(params)), !errors.Is(err, storage.ErrUnsupported)
+		consumerstore.ClaimSetParams{Consumer: t.consumer, Events: params})
+	claims, bulk := make([]consumerstore.Claim, len(params)),
+		!errors.Is(err, eventstore.ErrUnsupported)
 	t.due = r.Due
 	if bulk {
 		for n, p := range params {
@@ -135,10 +136,10 @@ func (t *setTx[Tx]) claimAll(ctx context.Context, tx Tx) ([]inboxstore.Claim, er
 		}
 		c, err := t.store.Claim(ctx, tx, params[n])
 		claims[n] = c.Claim
-		if err == nil && c.Claim == inboxstore.ClaimDuplicate {
-			var r inboxstore.RedispatchResult
+		if err == nil && c.Claim == consumerstore.ClaimDuplicate {
+			var r consumerstore.RedispatchResult
 			r, err = t.store.Redispatch(ctx, tx,
-				inboxstore.RedispatchParams{Causation: d.message.ID})
+				consumerstore.RedispatchParams{Causation: d.message.ID})
 			t.due += r.Due
 		}
 		if err != nil {
@@ -148,15 +149,15 @@ func (t *setTx[Tx]) claimAll(ctx context.Context, tx Tx) ([]inboxstore.Claim, er
 	return claims, nil
 }
 
-func isAdmissible(c inboxstore.Claim) bool {
-	return c == inboxstore.ClaimFresh || c == inboxstore.ClaimDuplicate
+func isAdmissible(c consumerstore.Claim) bool {
+	return c == consumerstore.ClaimFresh || c == consumerstore.ClaimDuplicate
 }
 
 // admit chooses the fresh and duplicate members that follow no excluded one.
-func (t *setTx[Tx]) admit(tx Tx, claims []inboxstore.Claim) (excluded error) {
+func (t *setTx) admit(tx any, claims []consumerstore.Claim) (excluded error) {
 	for n, d := range t.members {
 		ok := isAdmissible(claims[n]) && d.mayFollow(t.admitted)
-		if ok && claims[n] == inboxstore.ClaimFresh {
+		if ok && claims[n] == consumerstore.ClaimFresh {
 			err := t.checkHorizon(d.ctx, tx)
 			ok = err == nil
 			if !ok && err != errForgotten {
@@ -164,12 +165,12 @@ func (t *setTx[Tx]) admit(tx Tx, claims []inboxstore.Claim) (excluded error) {
 			}
 		}
 		switch {
-		case ok && claims[n] == inboxstore.ClaimFresh:
+		case ok && claims[n] == consumerstore.ClaimFresh:
 			t.admitted, t.fresh = append(t.admitted, d), append(t.fresh, d)
 		case ok:
 			t.admitted, t.duplicates = append(t.admitted, d), append(t.duplicates, d)
-		case claims[n] == inboxstore.ClaimFresh,
-			claims[n] == inboxstore.ClaimHeld: // its record has been written
+		case claims[n] == consumerstore.ClaimFresh,
+			claims[n] == consumerstore.ClaimHeld: // its record has been written
 			excluded = errExcluded
 		}
 	}
@@ -177,7 +178,7 @@ func (t *setTx[Tx]) admit(tx Tx, claims []inboxstore.Claim) (excluded error) {
 }
 
 // settle records the outcomes of a committed set.
-func (t *setTx[Tx]) settle() {
+func (t *setTx) settle() {
 	for _, d := range t.fresh {
 		d.outcome = OutcomeApplied
 	}
@@ -188,7 +189,7 @@ func (t *setTx[Tx]) settle() {
 
 // settleCommitted reports whether the handler committed, and marks the events, any of which may be
 // partly applied.
-func (t *setTx[Tx]) settleCommitted(err error) bool {
+func (t *setTx) settleCommitted(err error) bool {
 	// After a rollback, another delivery may have applied some of the events, but hardly all.
 	for _, d := range t.fresh {
 		if !t.committedEarly(d.ctx, d.message, err) {

@@ -28,7 +28,7 @@ type slowTimeout struct {
 }
 
 // leastSlowTimeout returns the limit with which a batch or set starts.
-func (i *Inbox[Tx]) leastSlowTimeout(ctx context.Context) time.Duration {
+func (i *engine) leastSlowTimeout(ctx context.Context) time.Duration {
 	if env.From(ctx).KeepSlowSets {
 		return noSlowTimeout
 	}

@@ -21,12 +21,13 @@ const maxBulkJobs, maxBulkBytes = 5000, 4 << 20
 func EnqueueMany[A Args](
 	ctx context.Context, store Store, tx any, args []A, opts ...Option,
 ) (_ []Ref, err error) {
-	if recorder := enclosing.RecorderOf(store.Doorbell()); recorder != nil {
+	opened := open(store)
+	if recorder := enclosing.RecorderOf(opened.Instance); recorder != nil {
 		return recordJobs(recorder, optionsOf(ctx, opts), args...)
 	}
 
 	defer handlertx.UseStorePath(ctx, tx)(&err)
-	c, err := callerOf(ctx, store, tx)
+	c, err := callerOf(ctx, opened, tx)
 	if err != nil {
 		return nil, err
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
@@ -43,12 +42,13 @@ type Matched struct{ Waiting, Running int }
 // uses a second connection, even if the pool is full. Repeat the transaction after an error whose
 // SQLState method returns 40001.
 func CancelTx(ctx context.Context, store Store, tx any, target Target) (_ Matched, err error) {
+	opened := open(store)
 	defer handlertx.UseStorePath(ctx, tx)(&err)
-	c, err := callerOf(ctx, store, tx)
+	c, err := callerOf(ctx, opened, tx)
 	if err != nil {
 		return Matched{}, err
 	}
-	defer store.Doorbell().Ring()
+	defer opened.Doorbell.RingAll()
 	return c.change(ctx, target, func(r *record) error { return r.cancel(ctx, c.Editor(), true) })
 }
 
@@ -57,21 +57,22 @@ func CancelTx(ctx context.Context, store Store, tx any, target Target) (_ Matche
 func RescheduleTx(
 	ctx context.Context, store Store, tx any, target Target, when Option,
 ) (_ Matched, err error) {
+	opened := open(store)
 	o := optionsOf(ctx, []Option{when})
 	if !o.timed || o.job.At.Year() >= 9999 {
 		return Matched{}, errors.New("jobs: reschedule: pass After, or At before the year 9999")
 	}
 	defer handlertx.UseStorePath(ctx, tx)(&err)
-	c, err := callerOf(ctx, store, tx)
+	c, err := callerOf(ctx, opened, tx)
 	if err != nil {
 		return Matched{}, err
 	}
-	defer store.Doorbell().Ring()
+	defer opened.Doorbell.RingAll()
 	return c.change(ctx, target, func(r *record) error {
 		if !r.waiting() {
 			return nil
 		}
-		r.State, r.AvailableAt = StateReady, o.due(r.Now)
+		r.State, r.AvailableAt = jobstore.Ready, o.due(r.Now)
 		if r.Attempts > 0 {
 			r.meta.Rescheduled = r.AvailableAt.UTC()
 		}
@@ -89,8 +90,9 @@ func RescheduleTx(
 func ReplaceTx(
 	ctx context.Context, store Store, tx any, target Target, args Args, opts ...Option,
 ) (_ Ref, err error) {
+	opened := open(store)
 	defer handlertx.UseStorePath(ctx, tx)(&err)
-	c, err := callerOf(ctx, store, tx)
+	c, err := callerOf(ctx, opened, tx)
 	if err != nil {
 		return Ref{}, err
 	}
@@ -108,7 +110,7 @@ func ReplaceTx(
 			return Ref{}, d.idTaken(same[0].Type)
 		}
 	}
-	defer store.Doorbell().Ring()
+	defer opened.Doorbell.RingAll()
 	if err := c.lockKeys(ctx, d); err != nil {
 		return Ref{}, err
 	}
@@ -208,7 +210,7 @@ func (c caller) change(ctx context.Context, t Target, f func(*record) error) (Ma
 		return Matched{}, err
 	}
 	if len(held) == 0 { // the job may have ended in a commit that the standby lacks
-		return Matched{}, (*doorbell.Bell)(c.doorbell).Barrier().WaitAtCommit(ctx, c.tx)
+		return Matched{}, c.store.Barrier.WaitAtCommit(ctx, c.tx)
 	}
 	return c.apply(ctx, held, f)
 }
@@ -248,7 +250,7 @@ func (r *record) cancel(ctx context.Context, e jobstore.Editor, withdrawn bool) 
 	if r.Priority = r.meta.Priority; !withdrawn {
 		r.Priority = priorityHookDue
 	}
-	m := ending(r.Ref, r.State, StateDead)
+	m := ending(r.Ref, r.State, jobstore.Dead)
 	r.State, r.Outcome, r.Unique = m.To, m.Outcome, uuid.Nil
 	r.AvailableAt, r.Error = r.Now, errorAfterCancel(r.Error)
 	return r.save(ctx, e)

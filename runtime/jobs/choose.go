@@ -64,7 +64,7 @@ func (c *choice) choose(ctx context.Context) (seqs []int64, blocked bool, err er
 	if waiting, err = releaseHeads(ctx, c.s, c.claim.Queue, waiting); err != nil {
 		return nil, false, err
 	}
-	moved, err := move(ctx, c.s, waiting, jobstore.Move{From: StateReady, To: StateBlocked})
+	moved, err := move(ctx, c.s, waiting, jobstore.Move{From: jobstore.Ready, To: jobstore.Blocked})
 	return seqs, len(moved) > 0, err
 }
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -81,7 +81,7 @@ func (a *Attempt) recordDeath(
 	ctx context.Context, s jobstore.Statements, text string, c *hookCall,
 ) error {
 	r, err := recordOf(s.Editor().Hold(ctx, a.job.Seq, true))
-	if r == nil || r.Fence != a.job.Fence || r.State != StateRunning {
+	if r == nil || r.Fence != a.job.Fence || r.State != jobstore.Running {
 		return cmp.Or(err, ErrLeaseLost)
 	}
 	if r.meta.Withdrawn {
@@ -131,7 +131,7 @@ func declaredAnswer(t *Type, err error, job Info) string {
 	if !unlisted && !slices.Contains(t.Answers, declared.EndpointCode()) {
 		return ""
 	}
-	return storage.Text(string(declared.JobFailure()))
+	return eventstore.Text(string(declared.JobFailure()))
 }
 
 // mayHaveRequest reports whether a request may be waiting for the job. Release 0.2 does not

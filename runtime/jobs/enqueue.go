@@ -9,13 +9,15 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/payload"
 	"github.com/outboxgen/outboxgen/runtime/tracing"
@@ -119,13 +121,14 @@ func ForRequest() Option { return func(o *options) { o.headers.Request = true } 
 func Enqueue(
 	ctx context.Context, store Store, tx any, args Args, opts ...Option,
 ) (_ Ref, err error) {
-	if recorder := enclosing.RecorderFor(ctx, store.Doorbell()); recorder != nil {
+	opened := open(store)
+	if recorder := enclosing.RecorderFor(ctx, opened.Instance); recorder != nil {
 		refs, err := recordJobs(recorder, optionsOf(ctx, opts), args)
 		return refs[0], err
 	}
 
 	defer handlertx.UseStorePath(ctx, tx)(&err)
-	c, err := callerOf(ctx, store, tx)
+	c, err := callerOf(ctx, opened, tx)
 	if err != nil {
 		return Ref{}, err
 	}
@@ -154,7 +157,7 @@ func (c caller) confirmDuplicates(ctx context.Context, refs ...Ref) error {
 	if !slices.ContainsFunc(refs, func(r Ref) bool { return r.Duplicate }) {
 		return nil
 	}
-	return (*doorbell.Bell)(c.doorbell).Barrier().WaitAtCommit(ctx, c.tx)
+	return c.store.Barrier.WaitAtCommit(ctx, c.tx)
 }
 
 // caller is the transaction in which jobs are enqueued or changed.
@@ -163,28 +166,28 @@ type caller struct {
 	db jobstore.DB // nil in the runner's own transactions
 	tx any
 
-	doorbell *storage.Doorbell
+	store *parts.Store
 }
 
-func callerOf(ctx context.Context, store Store, tx any) (caller, error) {
-	if enclosing.RecorderOf(store.Doorbell()) != nil {
+func callerOf(ctx context.Context, store *parts.Store, tx any) (caller, error) {
+	if enclosing.RecorderOf(store.Instance) != nil {
 		return caller{}, errors.New("jobs: a store without a database cannot change jobs")
 	}
 	if err := enclosing.CheckEnqueue(ctx, tx); err != nil {
 		return caller{}, fmt.Errorf("jobs: %w", err)
 	}
 
-	db := store.JobStore()
+	db := store.Jobs
 	s, err := db.In(ctx, tx)
 	if err != nil {
 		return caller{}, fmt.Errorf("jobs: %w", err)
 	}
-	return caller{s, db, tx, store.Doorbell()}, nil
+	return caller{s, db, tx, store}, nil
 }
 
 // wrote wakes the runners of queues, after the commit if the store runs the transaction.
 func (c caller) wrote(queues ...string) {
-	(*doorbell.Bell)(c.doorbell).Wrote(c.tx, doorbell.Wakeup{Queues: queues})
+	c.store.Doorbell.Wrote(c.tx, doorbell.Wakeup{Queues: queues})
 }
 
 // draft is a valid job that has not been stored.
@@ -244,7 +247,7 @@ func (o options) encode(spec Spec, args Args) (j jobstore.NewJob, err error) {
 		return j, errors.New("the key field is empty")
 	case len(spec.Key) > outbox.MaxKeyBytes:
 		return j, fmt.Errorf("the key is longer than %d bytes", outbox.MaxKeyBytes)
-	case !storage.Storable(spec.Key):
+	case !eventstore.Storable(spec.Key):
 		return j, errors.New("the key is not valid UTF-8, or contains a NUL")
 	case j.At.Year() >= 9999:
 		return j, errors.New("the due time must be before the year 9999")

@@ -7,7 +7,9 @@ import (
 	"net/http"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -17,7 +19,7 @@ import (
 // The job's row stays for its retention, so its id, its unique window and a request's key still
 // prevent duplicates. A job that is not done becomes done with a Failure, without running or
 // calling its OnDead hook. A running job is only cancelled.
-func (o operator) Erase(ctx context.Context, tx any, seq int64) (erased bool, err error) {
+func (o Operator) Erase(ctx context.Context, tx any, seq int64) (erased bool, err error) {
 	erased, mayHaveHold, err := eraseJob(ctx, o.store, tx, seq)
 	if err != nil || !mayHaveHold {
 		return erased, err
@@ -26,26 +28,26 @@ func (o operator) Erase(ctx context.Context, tx any, seq int64) (erased bool, er
 	// A hold has a copy of the key, and the key's later jobs wait for it.
 	if tx == nil {
 		defer wakeRunners(ctx, o.store)
-		_, err = releaseKeys(ctx, o.store.JobStore(), operatorIdle)
+		_, err = releaseKeys(ctx, o.store.Jobs, operatorIdle)
 		return erased, err
 	}
 	c, err := callerOf(ctx, o.store, tx)
 	if err != nil {
 		return erased, err
 	}
-	defer o.store.Doorbell().Ring()
+	defer o.store.Doorbell.RingAll()
 	return erased, releaseKeysAsOnlyWriter(ctx, c.Statements)
 }
 
 // eraseJob is Erase for the job's own row.
 func eraseJob(
-	ctx context.Context, store Store, tx any, seq int64,
+	ctx context.Context, store *parts.Store, tx any, seq int64,
 ) (erased, mayHaveHold bool, err error) {
 	var ended outbox.ID
 	var queue string
 	apply := func(s jobstore.Statements) error {
 		r, err := recordOf(s.Editor().Hold(ctx, seq, true))
-		if erased = r != nil && r.State != StateRunning; r == nil {
+		if erased = r != nil && r.State != jobstore.Running; r == nil {
 			return err
 		}
 		if _, err := guardValue(ctx, s.Editor(), r.Unique); err != nil {
@@ -78,7 +80,7 @@ func eraseJob(
 		}
 		return true, mayHaveHold, apply(c.Statements)
 	}
-	db := store.JobStore()
+	db := store.Jobs
 	if err := db.Transact(ctx, operatorIdle, apply); err != nil || ended == uuid.Nil {
 		return erased, mayHaveHold, err
 	}
@@ -152,13 +154,13 @@ func (r *record) discard() string {
 	if r.standby() {
 		r.promote()
 	}
-	if r.State == StateDead {
-		r.State = StateDone
+	if r.State == jobstore.Dead {
+		r.State = jobstore.Done
 	} else {
-		m := ending(r.Ref, r.State, StateDone)
+		m := ending(r.Ref, r.State, jobstore.Done)
 		r.State, r.Outcome = m.To, m.Outcome
 	}
-	if r.AvailableAt = r.Now; r.State == StateDone {
+	if r.AvailableAt = r.Now; r.State == jobstore.Done {
 		r.AvailableAt = r.Now.Add(r.Retention)
 	}
 	r.Unique, r.Priority, r.meta.Into = uuid.Nil, priorityNormal, uuid.Nil

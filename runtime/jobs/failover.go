@@ -8,11 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/replication"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // spell records a time in which the database was unreachable, or refused writes. Leases cannot be
@@ -44,7 +43,7 @@ func (s *spell) isWithin(d time.Duration) bool {
 // leaveReadOnly replaces the store's connections, so that new ones can find the primary.
 func (r *Runner) leaveReadOnly(ctx context.Context) {
 	r.readOnly.begin()
-	_, _ = r.store.Reset(ctx, storage.ResetParams{}) // the caller reports the refused write
+	_, _ = r.store.Reset(ctx, eventstore.ResetParams{}) // the caller reports the refused write
 }
 
 // check returns an error if the runner cannot use the database.
@@ -57,7 +56,7 @@ func (r *Runner) check(ctx context.Context) error {
 }
 
 func (r *Runner) barrier() *replication.Barrier {
-	return (*doorbell.Bell)(r.bell).Barrier()
+	return r.store.Barrier
 }
 
 // promptCommit is the duration up to which a commit is taken to have waited undisturbed.
@@ -93,7 +92,9 @@ func (q *queue) noteUnanswered(fence int64) {
 func (q *queue) releaseUnanswered(ctx context.Context) error {
 	announced := q.r.announced.Load()
 	running, err := q.r.db.Due(ctx,
-		jobstore.Scan{Queue: q.Name, State: StateRunning, Ahead: anyTime, Limit: 100 * batchSize})
+		jobstore.Scan{
+			Queue: q.Name, State: jobstore.Running, Ahead: anyTime, Limit: 100 * batchSize,
+		})
 	if err != nil {
 		return err
 	}
@@ -104,7 +105,7 @@ func (q *queue) releaseUnanswered(ctx context.Context) error {
 		return !slices.ContainsFunc(q.unanswered, tookJob)
 	})
 	moved, err := move(ctx, q.r.db, running,
-		jobstore.Move{From: StateRunning, To: StateReady, Refund: true})
+		jobstore.Move{From: jobstore.Running, To: jobstore.Ready, Refund: true})
 	if err == nil && len(moved) == len(running) {
 		q.unanswered = slices.DeleteFunc(q.unanswered,
 			func(c unansweredClaim) bool { return announced >= c.announced+2 })

@@ -9,7 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
 	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -63,7 +63,7 @@ func decodeHeaders(text string) headers {
 func (h headers) validate() error {
 	size := 0
 	for name, value := range h.Values {
-		if name == "" || !storage.Storable(name) || !storage.Storable(value) {
+		if name == "" || !eventstore.Storable(name) || !eventstore.Storable(value) {
 			return errors.New("a header needs a name, and must be valid UTF-8 without NUL")
 		}
 		size += len(name) + len(value)

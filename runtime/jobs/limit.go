@@ -42,7 +42,7 @@ func (q *queue) withinLimit(ctx context.Context, s jobstore.Statements, n int) (
 		return 0, err
 	}
 	t := &q.running
-	scan := jobstore.Scan{Queue: q.Name, State: StateRunning, Ahead: anyTime, Limit: 1 << 30}
+	scan := jobstore.Scan{Queue: q.Name, State: jobstore.Running, Ahead: anyTime, Limit: 1 << 30}
 	switch {
 	case now.Before(t.updated) || now.Sub(t.full) > recountInterval:
 		*t = tally{updated: now, full: now}

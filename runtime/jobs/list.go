@@ -9,20 +9,22 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/logs"
 	"github.com/outboxgen/outboxgen/internal/runtime/sizing"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-type filter jobstore.Filter
+type filter Filter
 
 func (f filter) matches(j jobstore.Job) bool {
 	state, at := cmp.Or(j.Outcome, j.State), j.CreatedAt
-	if state == StateDead {
+	if state == jobstore.Dead {
 		at = j.AvailableAt
 	}
 	return allows(f.Queue, j.Queue) && allows(f.Type, j.Type) && allows(f.Version, j.Version) &&
-		allows(f.Key, j.Key) && allows(f.State, state) && strings.Contains(j.Error, f.Error) &&
+		allows(f.Key, j.Key) && allows(f.State, State(state)) &&
+		strings.Contains(j.Error, f.Error) &&
 		!at.Before(f.Since) && (f.Before.IsZero() || at.Before(f.Before)) && j.Seq > f.After &&
 		logs.ContainsInOrder(j.Error, f.ErrorParts) && (!f.Unfinished || state.Unfinished()) &&
 		(f.Header == storage.Header{} || f.Header.Matches(statusOf(j).Headers)) &&
@@ -32,10 +34,10 @@ func (f filter) matches(j jobstore.Job) bool {
 func allows[T comparable](filter, value T) bool { return cmp.Or(filter, value) == value }
 
 // List yields the matching jobs in the order they were enqueued. An error ends the sequence.
-func (o operator) List(ctx context.Context, wanted jobstore.Filter) iter.Seq2[Status, error] {
+func (o Operator) List(ctx context.Context, wanted Filter) iter.Seq2[Status, error] {
 	f := filter(wanted)
 	return func(yield func(Status, error) bool) {
-		db := o.store.JobStore()
+		db := o.store.Jobs
 		visit := func(j jobstore.Job) bool { return !f.matches(j) || yield(statusOf(j), nil) }
 		var unread error
 		err := f.eachPage(ctx, db, func(page []jobstore.Job) (more bool) {
@@ -153,14 +155,15 @@ func (f filter) eachPage(
 
 func (f filter) firstPage() jobstore.Page {
 	p := jobstore.Page{
-		Queue: f.Queue, Type: f.Type, Version: f.Version, State: f.State, After: f.After,
+		Queue: f.Queue, Type: f.Type, Version: f.Version, State: jobstore.State(f.State),
+		After: f.After,
 		Limit: batchSize, Unfinished: f.Unfinished, Retrying: f.Retrying, Header: f.Header.Member(),
 	}
 	if f.Payloads {
 		p.Limit = 50
 	}
 	terms := append([]string{f.Key, f.Error}, f.ErrorParts...)
-	if storage.Storable(strings.Join(terms, " ")) { // a database may refuse other text
+	if eventstore.Storable(strings.Join(terms, " ")) { // a database may refuse other text
 		p.Key, p.Error, p.ErrorParts = f.Key, f.Error, f.ErrorParts
 	}
 	if f.Cancelled != nil {
@@ -179,11 +182,11 @@ func (f filter) firstPage() jobstore.Page {
 func (f filter) storedStates() []string {
 	switch {
 	case f.State == StateDead:
-		return []string{string(StateDead), string(jobstore.Ended)}
+		return []string{string(jobstore.Dead), string(jobstore.Ended)}
 	case f.State.Unfinished():
 		return []string{string(f.State)}
 	case f.Retrying || f.Unfinished:
-		return []string{string(StateReady), string(StateRunning), string(StateBlocked)}
+		return []string{string(jobstore.Ready), string(jobstore.Running), string(jobstore.Blocked)}
 	}
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
 	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
 )
@@ -49,7 +48,7 @@ func (q *queue) callWithMiddleware(
 		inner := next
 		next = func(ctx context.Context) error { return outer(ctx, c, inner) }
 	}
-	h := enclosing.Handler{Store: q.r.bell, Kind: "job", Name: c.Type.Name, Cause: c.ID}
+	h := enclosing.Handler{Store: q.r.store.Instance, Kind: "job", Name: c.Type.Name, Cause: c.ID}
 	h.Emits = c.Type.Emits
 	if c.Dead {
 		h.Emits = c.Type.DeadEmits
@@ -62,7 +61,7 @@ func (q *queue) callWithMiddleware(
 
 	joinable.Open(c.Tx)
 	defer func() { err = withoutLostAnswer(joinable, joinable.Finish(ctx, err)) }()
-	return (*doorbell.Bell)(q.r.store.Doorbell()).CallHandler(ctx, c.Tx, next)
+	return q.r.store.CallHandler(ctx, c.Tx, next)
 }
 
 // lend calls the function of Complete or Checkpoint inside the store's middleware. The context has
@@ -71,9 +70,9 @@ func (a *Attempt) lend(ctx context.Context, tx any, f func() error) error {
 	if propagation.From(ctx) == nil {
 		ctx = propagation.Only(ctx, a.route.Type.Propagate, a.headers.Values)
 	}
-	bell := (*doorbell.Bell)(a.q.r.store.Doorbell())
+	store := a.q.r.store
 	return a.joinable.Lend(tx, func() error {
-		return bell.CallHandler(ctx, tx, func(context.Context) error { return f() })
+		return store.CallHandler(ctx, tx, func(context.Context) error { return f() })
 	})
 }
 

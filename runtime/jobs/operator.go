@@ -9,6 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -18,24 +19,16 @@ const queuePrefix, schedulePrefix = jobrows.QueuePrefix, "schedule:"
 // operatorIdle is how long a frozen operator can hold a control row.
 const operatorIdle = 10 * time.Second
 
-// Operator lists, counts and changes stored jobs, as the operators' commands do. Its methods
-// Cancel, Discard, Replay and RunNow take a context and ids, and return how many jobs they
-// changed. PauseQueue and PauseSchedule take a context, a name, and whether to pause or resume.
-type Operator = jobstore.Operator[Status]
-
-// Filter selects the jobs that Operator.List yields, by fields such as IDs, Queue, Type, Key and
-// State. Its zero fields match every job.
-type Filter = jobstore.Filter
+// Operator lists, counts and changes stored jobs, as the operators' commands do.
+type Operator struct{ store *parts.Store }
 
 // OperatorOf returns the Operator of a store.
-func OperatorOf(store Store) Operator { return operator{store} }
-
-type operator struct{ store Store }
+func OperatorOf(store Store) Operator { return Operator{open(store)} }
 
 // Cancel cancels unfinished jobs, and returns how many. Waiting jobs become dead at once. A running
 // job's context ends at the next renewal; the job is done if it succeeds first, and dead otherwise.
-func (o operator) Cancel(ctx context.Context, ids ...outbox.ID) (int, error) {
-	db := o.store.JobStore()
+func (o Operator) Cancel(ctx context.Context, ids ...outbox.ID) (int, error) {
+	db := o.store.Jobs
 	found, err := db.Get(ctx, ids, false)
 	if err != nil {
 		return 0, err
@@ -55,10 +48,10 @@ func (o operator) Cancel(ctx context.Context, ids ...outbox.ID) (int, error) {
 }
 
 // Discard deletes dead jobs, and returns how many. The keys that they hold continue.
-func (o operator) Discard(ctx context.Context, ids ...outbox.ID) (int, error) {
-	db := o.store.JobStore()
+func (o Operator) Discard(ctx context.Context, ids ...outbox.ID) (int, error) {
+	db := o.store.Jobs
 	n, err := changeDead(ctx, db, ids,
-		func(jobs []jobstore.Ref) ([]int64, error) { return db.Delete(ctx, jobs, StateDead) })
+		func(jobs []jobstore.Ref) ([]int64, error) { return db.Delete(ctx, jobs, jobstore.Dead) })
 
 	released, releaseErr := releaseKeys(ctx, db, operatorIdle)
 	if released > 0 {
@@ -74,7 +67,7 @@ func changeDead(
 	found, err := finalised(ctx, db, ids)
 	var dead []jobstore.Ref
 	for _, j := range found {
-		if j.State == StateDead || j.Outcome == StateDead {
+		if j.State == jobstore.Dead || j.Outcome == jobstore.Dead {
 			dead = append(dead, j.Ref)
 		}
 	}
@@ -106,19 +99,19 @@ func finalised(ctx context.Context, db jobstore.DB, ids []outbox.ID) ([]jobstore
 }
 
 // PauseQueue stops or resumes claims from a queue in all processes. Running jobs continue.
-func (o operator) PauseQueue(ctx context.Context, queue string, paused bool) error {
+func (o Operator) PauseQueue(ctx context.Context, queue string, paused bool) error {
 	return pause(ctx, o.store, queuePrefix+queue, paused)
 }
 
 // PauseSchedule stops or resumes the schedule of a job, named without its version. Runners skip the
 // ticks of a paused schedule.
-func (o operator) PauseSchedule(ctx context.Context, job string, paused bool) error {
+func (o Operator) PauseSchedule(ctx context.Context, job string, paused bool) error {
 	return pause(ctx, o.store, schedulePrefix+job, paused)
 }
 
-func pause(ctx context.Context, store Store, name string, paused bool) error {
-	defer store.Doorbell().Ring()
-	return store.JobStore().Transact(ctx, operatorIdle, func(s jobstore.Statements) error {
+func pause(ctx context.Context, store *parts.Store, name string, paused bool) error {
+	defer store.Doorbell.RingAll()
+	return store.Jobs.Transact(ctx, operatorIdle, func(s jobstore.Statements) error {
 		c, err := s.Lock(ctx, name)
 		if err != nil {
 			return err

@@ -85,7 +85,7 @@ func releaseHeads(
 	if err != nil {
 		return nil, err
 	}
-	moved, err := move(ctx, s, heads, jobstore.Move{From: StateBlocked, To: StateReady})
+	moved, err := move(ctx, s, heads, jobstore.Move{From: jobstore.Blocked, To: jobstore.Ready})
 	for _, locked := range without(heads, moved) {
 		jobs = slices.DeleteFunc(jobs, func(j jobstore.Ref) bool { return j.Key == locked.Key })
 	}
@@ -162,7 +162,7 @@ func finishJobs(
 	if ended, err = releaseHeads(ctx, s, queue, ended); err != nil {
 		return 0, err
 	}
-	byOutcome := map[State][]jobstore.Ref{}
+	byOutcome := map[jobstore.State][]jobstore.Ref{}
 	for _, j := range ended {
 		byOutcome[j.Outcome] = append(byOutcome[j.Outcome], j)
 	}
@@ -177,7 +177,7 @@ func finishJobs(
 }
 
 // ending returns the move that takes a job to StateDone or StateDead.
-func ending(j jobstore.Ref, from, to State) jobstore.Move {
+func ending(j jobstore.Ref, from, to jobstore.State) jobstore.Move {
 	if j.Key != "" {
 		return jobstore.Move{From: from, To: jobstore.Ended, Outcome: to}
 	}
@@ -188,7 +188,7 @@ func ending(j jobstore.Ref, from, to State) jobstore.Move {
 func move(
 	ctx context.Context, s jobstore.Statements, jobs []jobstore.Ref, m jobstore.Move,
 ) (seqs []int64, err error) {
-	if m.To == StateDone && !m.Retained && len(jobs) > 0 {
+	if m.To == jobstore.Done && !m.Retained && len(jobs) > 0 {
 		seqs, err = s.Delete(ctx, jobs, m.From)
 		jobs = without(jobs, seqs)
 	}

@@ -4,13 +4,17 @@ import (
 	"context"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/declaration"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 )
 
 // Rate limits a queue to Jobs attempts in any period of length Per, across all runners. Attempts
 // are spaced evenly. The zero value is no limit.
-type Rate = declaration.Rate
+type Rate struct {
+	// Jobs is the number of attempts.
+	Jobs int
+	// Per is the length of the period.
+	Per time.Duration
+}
 
 // rate gives a Rate its methods.
 type rate Rate

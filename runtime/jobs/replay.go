@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -17,9 +19,9 @@ import (
 // cursor and their place in their key's order. A job that was cancelled before it started keeps its
 // due time. A unique job stays dead, and is not counted, if it would be a duplicate. It then
 // keeps holding its key until it is discarded.
-func (o operator) Replay(ctx context.Context, ids ...outbox.ID) (n int, err error) {
+func (o Operator) Replay(ctx context.Context, ids ...outbox.ID) (n int, err error) {
 	defer wakeRunners(ctx, o.store)
-	db := o.store.JobStore()
+	db := o.store.Jobs
 	found, err := finalised(ctx, db, ids)
 	if err == nil {
 		err = untrackDead(ctx, db.Editor(), found)
@@ -29,13 +31,13 @@ func (o operator) Replay(ctx context.Context, ids ...outbox.ID) (n int, err erro
 	}
 	slices.SortFunc(found, func(a, b jobstore.Job) int { return cmp.Compare(a.Seq, b.Seq) })
 	n, err = edit(ctx, db, found, func(s jobstore.Statements, r *record) (bool, error) {
-		if cmp.Or(r.Outcome, r.State) != StateDead {
+		if cmp.Or(r.Outcome, r.State) != jobstore.Dead {
 			return false, nil
 		}
 		if free, err := r.regainValue(ctx, o.store, s); !free || err != nil {
 			return false, err
 		}
-		r.State, r.Outcome, r.Attempts, r.Cancel = StateReady, "", 0, false
+		r.State, r.Outcome, r.Attempts, r.Cancel = jobstore.Ready, "", 0, false
 		r.Priority = cmp.Or(r.meta.Priority, max(r.Priority, priorityHigh))
 		r.AvailableAt = laterOf(r.meta.Due, r.Now)
 		r.meta.Due, r.meta.Withdrawn, r.meta.Replace = time.Time{}, false, false
@@ -50,7 +52,7 @@ func (o operator) Replay(ctx context.Context, ids ...outbox.ID) (n int, err erro
 // regainValue makes a dead job the holder of its unique value. It returns false if another job
 // holds the value or is about to.
 func (r *record) regainValue(
-	ctx context.Context, store Store, s jobstore.Statements,
+	ctx context.Context, store *parts.Store, s jobstore.Statements,
 ) (_ bool, err error) {
 	value, e := cmp.Or(r.Unique, r.meta.Unique), s.Editor()
 	if value == uuid.Nil && r.UniqueWhile != "" {
@@ -72,7 +74,7 @@ func (r *record) regainValue(
 	}
 	if holder != nil && holder.ID != r.ID { // a dead job of the same window
 		holder, err = recordOf(e.Hold(ctx, holder.Seq, false))
-		if holder == nil || holder.State != StateDead {
+		if holder == nil || holder.State != jobstore.Dead {
 			return false, err
 		}
 		holder.Unique = uuid.Nil
@@ -85,7 +87,7 @@ func (r *record) regainValue(
 // valueFromArgs returns the unique value of a job whose enqueuer did not store it in the headers,
 // or zero if this release does not know the job.
 func valueFromArgs(
-	ctx context.Context, store Store, s jobstore.Statements, id outbox.ID,
+	ctx context.Context, store *parts.Store, s jobstore.Statements, id outbox.ID,
 ) (outbox.ID, error) {
 	types := catalogueTypes(store)
 	found, err := s.Get(ctx, []outbox.ID{id}, true)
@@ -141,9 +143,9 @@ func edit(
 
 // RunNow makes delayed, snoozed and retrying jobs due, and returns how many. They still wait for
 // earlier jobs of their key.
-func (o operator) RunNow(ctx context.Context, ids ...outbox.ID) (int, error) {
+func (o Operator) RunNow(ctx context.Context, ids ...outbox.ID) (int, error) {
 	defer wakeRunners(ctx, o.store)
-	db := o.store.JobStore()
+	db := o.store.Jobs
 	now, err := db.Now(ctx)
 	if err != nil {
 		return 0, err
@@ -154,15 +156,15 @@ func (o operator) RunNow(ctx context.Context, ids ...outbox.ID) (int, error) {
 	}
 	var delayed []jobstore.Ref
 	for _, j := range found {
-		if j.State == StateReady && j.AvailableAt.After(now) {
+		if j.State == jobstore.Ready && j.AvailableAt.After(now) {
 			delayed = append(delayed, j.Ref)
 		}
 	}
-	moved, err := move(ctx, db, delayed, jobstore.Move{From: StateReady, To: StateReady})
+	moved, err := move(ctx, db, delayed, jobstore.Move{From: jobstore.Ready, To: jobstore.Ready})
 	return len(moved), err
 }
 
-func wakeRunners(ctx context.Context, store Store) {
-	store.Doorbell().Ring()
-	_, _ = store.Notify(ctx, storage.NotifyParams{}) // polling covers a failure
+func wakeRunners(ctx context.Context, store *parts.Store) {
+	store.Doorbell.RingAll()
+	_, _ = store.Notify(ctx, eventstore.NotifyParams{}) // polling covers a failure
 }

@@ -32,7 +32,7 @@ func (q *queue) sweepDead(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	deleted, err := q.r.db.Delete(ctx, jobs, StateDead)
+	deleted, err := q.r.db.Delete(ctx, jobs, jobstore.Dead)
 	if lost := len(failed) - len(without(failed, deleted)); lost > 0 {
 		q.r.config.Logger.WarnContext(ctx, "jobs: dead jobs were deleted, because they are older "+
 			"than dead_retention", "queue", q.Name, "jobs", lost)
@@ -59,7 +59,7 @@ func (q Queue) shortestRetention() time.Duration {
 }
 
 func (q *queue) olderThan(age time.Duration, limit int) jobstore.Scan {
-	return jobstore.Scan{Queue: q.Name, State: StateDead, Ahead: -age, Limit: limit}
+	return jobstore.Scan{Queue: q.Name, State: jobstore.Dead, Ahead: -age, Limit: limit}
 }
 
 // pastRetention returns a batch of the dead and cancelled jobs whose retention has passed.

@@ -162,7 +162,7 @@ func (r *Runner) tick(ctx context.Context) error {
 			err = errors.Join(err, r.advance(ctx, s, rows, now))
 		}
 		if due {
-			(*doorbell.Bell)(r.store.Doorbell()).Ring(doorbell.Wakeup{Queues: []string{s.t.Queue}})
+			r.store.Doorbell.Ring(doorbell.Wakeup{Queues: []string{s.t.Queue}})
 		}
 		if o := r.config.Observer; o != nil && !s.next.IsZero() {
 			o.Observe(metric.NextTick.With(float64(s.next.Unix()), s.t.String()))

@@ -5,13 +5,14 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 )
 
 // Schedules describes the schedules of a generated store's catalogue.
-func (o operator) Schedules(ctx context.Context) (all []jobstore.ScheduleStatus, _ error) {
-	rows, now, err := readControls(ctx, o.store.JobStore())
+func (o Operator) Schedules(ctx context.Context) (all []ScheduleStatus, _ error) {
+	rows, now, err := readControls(ctx, o.store.Jobs)
 	if err != nil {
 		return nil, err
 	}
@@ -24,7 +25,7 @@ func (o operator) Schedules(ctx context.Context) (all []jobstore.ScheduleStatus,
 			return nil, fmt.Errorf("jobs: %s: %w", t, err)
 		}
 		c, seen := rows[schedulePrefix+t.Name]
-		status := jobstore.ScheduleStatus{
+		status := ScheduleStatus{
 			Job: t.Name, Cron: t.Cron, Zone: t.Zone, Paused: c.Paused,
 			Last: rows[tickPrefix+t.Name].LastTick.UTC(),
 		}
@@ -41,7 +42,8 @@ func (o operator) Schedules(ctx context.Context) (all []jobstore.ScheduleStatus,
 // schedule is paused. The handler receives tick as Info.Tick, or the current time if it is zero.
 // Key order and uniqueness apply as usual, and the schedule's own ticks do not change.
 func RunSchedule(ctx context.Context, store Store, job string, tick time.Time) (ref Ref, _ error) {
-	t, db := scheduled(catalogueTypes(store), job), store.JobStore()
+	opened := open(store)
+	t, db := scheduled(catalogueTypes(opened), job), opened.Jobs
 	if t == nil {
 		return ref, fmt.Errorf("jobs: %q is not a scheduled job", job)
 	}
@@ -58,14 +60,14 @@ func RunSchedule(ctx context.Context, store Store, job string, tick time.Time) (
 	if err != nil {
 		return Ref{}, err
 	}
-	store.Doorbell().Ring()
-	_, _ = store.Notify(ctx, storage.NotifyParams{}) // polling covers a failure
+	opened.Doorbell.RingAll()
+	_, _ = opened.Notify(ctx, eventstore.NotifyParams{}) // polling covers a failure
 	return ref, nil
 }
 
 // catalogueTypes returns the jobs of a generated store, or nil for any other store.
-func catalogueTypes(store Store) []*Type {
-	if s, ok := store.(interface{ JobTypes() []*Type }); ok {
+func catalogueTypes(store *parts.Store) []*Type {
+	if s, ok := store.Catalogue.(interface{ JobTypes() []*Type }); ok {
 		return s.JobTypes()
 	}
 	return nil
@@ -80,3 +82,6 @@ func scheduled(types []*Type, job string) *Type {
 	}
 	return nil
 }
+
+// TypesOf returns the jobs that a store's catalogue declares.
+func TypesOf(store Store) []*Type { return catalogueTypes(parts.Of(store)) }

@@ -59,7 +59,7 @@ func (c caller) holdOthers(ctx context.Context, s selection) ([]*record, error) 
 // hasEnded reports whether it is too late to change the job. A job whose death handler is running
 // can be cancelled until that handler commits.
 func (r *record) hasEnded() bool {
-	running := r.State == StateRunning && !r.Cancel
+	running := r.State == jobstore.Running && !r.Cancel
 	return !r.live() && !running
 }
 

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgcatalog"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 )
@@ -28,12 +27,12 @@ func (r *Runner) checkSequence(ctx context.Context) error {
 	if !slices.ContainsFunc(r.queues, (*queue).hasKeys) {
 		return nil
 	}
-	all, err := pgcatalog.Sequences(ctx, r.store)
+	all, err := pgcatalog.Sequences(ctx, r.store.Postgres)
 	i := slices.IndexFunc(all, pgcatalog.Sequence.NumbersJobs)
 	if i < 0 || !all[i].Readable {
 		return err
 	}
-	sequence, store, m := all[i], contract.Of(r.store).Postgres, &r.dataMove
+	sequence, store, m := all[i], r.store.Postgres, &r.dataMove
 	m.checking.Lock()
 	defer m.checking.Unlock()
 	behind, err := sequence.IsBehind(ctx, store)
@@ -67,7 +66,7 @@ func (r *Runner) warnOfSequences(ctx context.Context) {
 		return
 	}
 	r.logError(ctx, r.call(ctx, func(ctx context.Context) error {
-		behind, err := pgcatalog.Behind(ctx, r.store)
+		behind, err := pgcatalog.Behind(ctx, r.store.Postgres)
 		for _, s := range behind {
 			r.config.Logger.ErrorContext(ctx, "jobs: "+s.Problem()+"; run the sequences command")
 		}

@@ -48,7 +48,7 @@ func (r *record) inBackoff(ctx context.Context, e jobstore.Editor) (bool, error)
 func (t *tracker) noteBackoffs(
 	ctx context.Context, s jobstore.Statements, v verdict, attempts []*Attempt,
 ) error {
-	if v.move.To != StateReady || strings.HasPrefix(v.move.Error, dyingText) {
+	if v.move.To != jobstore.Ready || strings.HasPrefix(v.move.Error, dyingText) {
 		return nil
 	}
 	var backoff time.Duration

@@ -6,14 +6,14 @@ import (
 	"fmt"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // lookUpLatest is lookUp on a second connection, which sees past the caller's snapshot.
 func (c caller) lookUpLatest(ctx context.Context, s selection) (seqs []int64, err error) {
 	if c.db == nil {
-		return nil, storage.ErrUnsupported
+		return nil, eventstore.ErrUnsupported
 	}
 	read := func(ctx context.Context, db jobstore.Statements) (err error) {
 		seqs, err = lookUp(ctx, db.Editor(), s)
@@ -32,7 +32,7 @@ func refuseStale(ctx context.Context, cause error) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.Is(cause, storage.ErrUnsupported):
+	case errors.Is(cause, eventstore.ErrUnsupported):
 		return fmt.Errorf("jobs: the change could miss a job that is newer than the transaction's "+
 			"snapshot; allow the store another connection, or use READ COMMITTED (%v)", cause)
 	}

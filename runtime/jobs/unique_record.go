@@ -81,10 +81,10 @@ func recordOf(r *jobstore.Record, err error) (*record, error) {
 	return &record{Record: *r, meta: decodeHeaders(r.Headers), held: r.Unique}, nil
 }
 
-func (r *record) standby() bool { return r.State == StateReady && r.Priority >= firstStandby }
+func (r *record) standby() bool { return r.State == jobstore.Ready && r.Priority >= firstStandby }
 func (r *record) shadow() bool  { return r.UniqueWhile == whileShadow }
-func (r *record) waiting() bool { return r.State == StateReady || r.State == StateBlocked }
-func (r *record) done() bool    { return cmp.Or(r.Outcome, r.State) == StateDone }
+func (r *record) waiting() bool { return r.State == jobstore.Ready || r.State == jobstore.Blocked }
+func (r *record) done() bool    { return cmp.Or(r.Outcome, r.State) == jobstore.Done }
 
 // live reports whether the job is still expected to do its work.
 func (r *record) live() bool {
@@ -127,7 +127,7 @@ func (r *record) retain(ctx context.Context, e jobstore.Editor, d time.Duration)
 	if r.Retention >= d {
 		return nil
 	}
-	if r.Retention = d; r.State == StateDone {
+	if r.Retention = d; r.State == jobstore.Done {
 		r.AvailableAt = r.Now.Add(d)
 	}
 	return r.save(ctx, e)
@@ -139,7 +139,7 @@ func standbys(
 ) (all []*record, err error) {
 	p := standbyPriority(value)
 	rows, err := e.Ranked(ctx,
-		jobstore.Range{Queue: queue, State: StateReady, From: p, To: p, Limit: limit})
+		jobstore.Range{Queue: queue, State: jobstore.Ready, From: p, To: p, Limit: limit})
 	for _, row := range rows {
 		if r, _ := recordOf(row, nil); r.meta.Unique == value {
 			all = append(all, r)

@@ -158,7 +158,7 @@ func (q *queue) trackStarted(
 // makes jobs ready without a delay, and does not count.
 func (r *round) postponed() (seqs []int64) {
 	for v, attempts := range r.groups {
-		if v.move.To != StateReady || v.outcome == outcomeReleased && v.move.Delay == 0 {
+		if v.move.To != jobstore.Ready || v.outcome == outcomeReleased && v.move.Delay == 0 {
 			continue
 		}
 		for _, a := range attempts {
@@ -173,7 +173,7 @@ func (r *round) postponed() (seqs []int64) {
 func untrackDead(ctx context.Context, e jobstore.Editor, jobs []jobstore.Job) error {
 	var seqs []int64
 	for _, j := range jobs {
-		if j.State == StateDead {
+		if j.State == jobstore.Dead {
 			seqs = append(seqs, j.Seq)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // change is something that a command does with many rows, some at a time.
@@ -170,9 +170,9 @@ func (c *call) changeOfSelected(ctx context.Context, s operation.Selection) chan
 
 // countedStates has the commands that change every selected event of one state. The store can count
 // those events without selecting them.
-var countedStates = map[string]storage.State{
-	"dead replay": storage.StateDead, "dead discard": storage.StateDead,
-	"events resend": storage.StatePending,
+var countedStates = map[string]eventstore.State{
+	"dead replay": eventstore.StateDead, "dead discard": eventstore.StateDead,
+	"events resend": eventstore.StatePending,
 }
 
 // runEventsChange changes the events or dead letters that the flags select.

@@ -8,13 +8,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // findLatest returns for each event the index of the latest one with the same id, type and version.
@@ -82,7 +84,7 @@ func (r *replay) findEdits(
 ) (map[revision]editedCopy, error) {
 	isRecipient := func(c binding.Consumer) bool { return c.Name == r.consumer }
 	if !slices.Contains(r.consumerNames(), r.consumer) &&
-		!slices.ContainsFunc(contract.Of(r.Store).Consumers(), isRecipient) {
+		!slices.ContainsFunc(declared.Consumers(r.Store), isRecipient) {
 		return nil, nil // another service's consumer has no copies, and the search is costly
 	}
 	topics := map[string]bool{}
@@ -90,15 +92,17 @@ func (r *replay) findEdits(
 		topics[e.kind.topic] = true
 	}
 	edits := map[revision]editedCopy{}
-	visit := func(e *storage.EventStatus) {
+	visit := func(e *eventstore.EventStatus) {
 		if o, isCopy := relayed.OriginOf(&e.Message); isCopy {
-			of := revision{o.ID, e.Type, e.Version, relayed.EnqueuedAt(&e.Message).UnixMicro()}
+			of := revision{o.ID, e.Type, e.Version,
+				relayed.EnqueuedAt(e.Headers, e.CreatedAt).UnixMicro()}
 			edits[of] = editedCopy{e.Position, e.At}
 		}
 	}
 	for topic := range topics {
 		f := storage.Filter{Topic: relayed.CopyTopic(topic, r.consumer), Since: r.filter.Since}
-		if err := operation.EachEvent(ctx, r.Store, storage.StatePublished, f, visit); err != nil {
+		if err := operation.EachEvent(ctx, r.Store, eventstore.StatePublished, f,
+			visit); err != nil {
 			return nil, err
 		}
 	}
@@ -108,10 +112,10 @@ func (r *replay) findEdits(
 // warnOfDeadCorrections warns of the selected messages whose correction is a dead letter. That can
 // happen without a broker, if the relay gives up on the correction before the consumer parks it.
 func (c *call) warnOfDeadCorrections(
-	ctx context.Context, o inboxstore.Operator, f inboxstore.Filter,
+	ctx context.Context, o consumerstore.Store, f inboxstore.Filter,
 ) error {
 	some, err := c.Store.FindEvents(ctx,
-		storage.FindEventsParams{State: storage.StateDead, Limit: 1})
+		eventstore.FindEventsParams{State: eventstore.StateDead, Limit: 1})
 	if err != nil || len(some.Events) == 0 {
 		return err
 	}
@@ -138,10 +142,13 @@ func (c *call) warnOfLaterLetters(ctx context.Context, messages []inboxstore.Dea
 			f.IDs, byID[id] = append(f.IDs, id), append(byID[id], m)
 		}
 	}
-	return operation.EachEvent(ctx, c.Store, storage.StateDead, f, func(e *storage.EventStatus) {
+	return operation.EachEvent(ctx, c.Store, eventstore.StateDead, f, func(
+		e *eventstore.EventStatus,
+	) {
 		for _, m := range byID[e.ID] {
 			if m.Version == e.Version &&
-				relayed.EnqueuedAt(&e.Message).After(relayed.EnqueuedAt(&m.Message)) {
+				relayed.EnqueuedAt(e.Headers,
+					e.CreatedAt).After(relayed.EnqueuedAt(m.Headers, m.CreatedAt)) {
 				fmt.Fprintf(c.Stderr, "A dead letter was enqueued after the message %s of %s. "+
 					"If it is a correction, replay it instead: dead replay %s%s\n",
 					m.ID, oneLine(m.Consumer), e.ID, c.storeFlag())

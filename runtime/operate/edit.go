@@ -14,7 +14,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func editFlags(c *call) {
@@ -67,13 +68,13 @@ func runDeadEdit(ctx context.Context, c *call) error {
 }
 
 // single returns the dead letter that a filter selects, of which there must be one.
-func (c *call) single(ctx context.Context, f storage.Filter) (*storage.EventStatus, error) {
+func (c *call) single(ctx context.Context, f storage.Filter) (*eventstore.EventStatus, error) {
 	if n := len(f.IDs); n != 1 && (n != 2 || f.IDs[1] == f.IDs[0] ||
 		f.IDs[1] != c.identity.EnqueuedID(f.IDs[0])) {
 		return nil, fmt.Errorf("%s: expected exactly one id", c.command.name)
 	}
-	found, err := operation.Find(ctx, c.Store, storage.FindEventsParams{
-		State: storage.StateDead, Filter: f, Limit: 2, Payloads: true,
+	found, err := operation.Find(ctx, c.Store, eventstore.FindEventsParams{
+		State: eventstore.StateDead, Filter: f, Limit: 2, Payloads: true,
 	})
 	switch {
 	case err != nil:
@@ -91,7 +92,7 @@ func (c *call) single(ctx context.Context, f storage.Filter) (*storage.EventStat
 }
 
 // newPayload reads a payload, and refuses one that consumers could not read.
-func (c *call) newPayload(file string, letter *storage.EventStatus) ([]byte, error) {
+func (c *call) newPayload(file string, letter *eventstore.EventStatus) ([]byte, error) {
 	t, ok := c.typeOf(letter.Type, letter.Version)
 	if !ok {
 		return nil, fmt.Errorf("cannot check the payload: this release does not know %s; "+
@@ -125,10 +126,10 @@ func (c *call) newPayload(file string, letter *storage.EventStatus) ([]byte, err
 }
 
 // checkNotShown refuses a payload that still contains parts of the output of dead show.
-func (c *call) checkNotShown(data []byte, letter *storage.EventStatus) error {
+func (c *call) checkNotShown(data []byte, letter *eventstore.EventStatus) error {
 	edited := decoded(data)
 	if m, ok := edited.(map[string]any); ok && m["id"] == letter.ID.String() &&
-		m["state"] == string(storage.StateDead) && m["type"] == letter.TypeName() {
+		m["state"] == string(eventstore.StateDead) && m["type"] == letter.TypeName() {
 		return errors.New(`the file holds the whole output of dead show; pass only its "payload"`)
 	}
 	stored := maskedPaths(decoded(letter.Payload), "payload")

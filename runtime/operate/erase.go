@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/runtime/erase"
 )
@@ -93,9 +92,9 @@ func (c *call) erase(ctx context.Context, service *survey.Service) (result erasu
 	return result, nil
 }
 
-func (c *call) erasureProgress() func(erasestore.Progress) {
+func (c *call) erasureProgress() func(erase.Progress) {
 	reported := time.Now()
-	return func(p erasestore.Progress) {
+	return func(p erase.Progress) {
 		if time.Since(reported) >= time.Second {
 			reported = time.Now()
 			fmt.Fprintf(c.Stderr, "pass %d, %s: %d rows read, %d erased in all tables\n",

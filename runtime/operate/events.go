@@ -11,14 +11,15 @@ import (
 	"unicode"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // replay is one run of events replay.
@@ -54,8 +55,8 @@ func runEventsReplay(ctx context.Context, c *call) (err error) {
 		fmt.Fprintf(c.Stderr, "The name %q is unchecked: this program does not run that consumer. "+
 			"If it is misspelt, every consumer ignores the replay.\n", r.consumer)
 	}
-	probe := storage.PurgeParams{What: storage.PurgePublished, CountOnly: true}
-	if _, err := c.Store.Purge(ctx, probe); errors.Is(err, storage.ErrUnsupported) {
+	probe := eventstore.PurgeParams{What: eventstore.PurgePublished, CountOnly: true}
+	if _, err := c.Store.Purge(ctx, probe); errors.Is(err, eventstore.ErrUnsupported) {
 		fmt.Fprintln(c.Stderr, "Published events are not kept; set relay.retention.")
 	}
 	selection := "consumer=" + r.consumer
@@ -79,7 +80,7 @@ func runEventsReplay(ctx context.Context, c *call) (err error) {
 // warnOfParked names the better command for events that the consumer has parked. The warning is
 // only advice, so it is omitted if the messages cannot be read.
 func (r *replay) warnOfParked(ctx context.Context, events []retained) {
-	store := contract.Of(r.Store).Inbox
+	store := r.Store.Inbox
 	if store == nil {
 		return
 	}
@@ -113,24 +114,25 @@ type retainedKind struct {
 	name    string
 	topic   string
 	version int32
-	policy  storage.Policy
+	policy  eventstore.Policy
 }
 
 func (r *replay) selectAll(ctx context.Context) (events []retained, err error) {
 	shared := map[retainedKind]*retainedKind{}
-	visit := func(e *storage.EventStatus) {
+	visit := func(e *eventstore.EventStatus) {
 		_, isCopy := relayed.CopyConsumer(e.Topic)
 		if isCopy || e.ContentType == erasestore.Cleared {
 			return
 		}
 		// Published events are stored without their policy, so it comes from the catalogue.
 		t, known := r.typeOf(e.Type, e.Version)
-		policy := storage.Policy{
+		policy := eventstore.Policy{
 			Strict:        t.Ordering == outbox.OrderingStrict,
 			Unordered:     known && t.Ordering == outbox.OrderingNone && e.Key != "",
 			MaxAttempts:   int32(t.Retry.MaxAttempts),
-			MinRetryDelay: t.Retry.MinDelay, MaxRetryDelay: t.Retry.MaxDelay, Wire: t.Wire,
-			Schema: t.Schema,
+			MinRetryDelay: t.Retry.MinDelay, MaxRetryDelay: t.Retry.MaxDelay,
+			Wire:   eventstore.Wire(t.Wire),
+			Schema: eventstore.RegisteredSchema(t.Schema),
 		}
 		kind := retainedKind{e.Type, e.Topic, e.Version, policy}
 		if shared[kind] == nil {
@@ -138,11 +140,11 @@ func (r *replay) selectAll(ctx context.Context) (events []retained, err error) {
 		}
 		events = append(events, retained{
 			Position: e.Position, place: cmp.Or(e.OutboxSeq, e.Seq), at: e.At,
-			enqueued: relayed.EnqueuedAt(&e.Message).UnixMicro(),
+			enqueued: relayed.EnqueuedAt(e.Headers, e.CreatedAt).UnixMicro(),
 			kind:     shared[kind], key: hashKey(e.Key),
 		})
 	}
-	err = operation.EachEvent(ctx, r.Store, storage.StatePublished, r.filter, visit)
+	err = operation.EachEvent(ctx, r.Store, eventstore.StatePublished, r.filter, visit)
 	if err != nil {
 		return nil, err
 	}
@@ -172,16 +174,16 @@ func (r *replay) enqueue(ctx context.Context, events []retained) (total int, err
 }
 
 func (r *replay) republish(ctx context.Context, events []retained) (int, error) {
-	p := storage.RepublishEventsParams{Consumer: r.consumer}
+	p := eventstore.RepublishEventsParams{Consumer: r.consumer}
 	for _, e := range events {
 		edit := r.edits[revision{e.Event, e.kind.name, e.kind.version, e.enqueued}]
-		p.Events = append(p.Events, storage.RepublishedEvent{
+		p.Events = append(p.Events, eventstore.RepublishedEvent{
 			Position: e.Position, At: e.at, Base: e.kind.policy, ReplayID: r.id(e.Event),
 			Edit: edit.Position, EditAt: edit.at,
 		})
 	}
 	result, err := r.Store.RepublishEvents(ctx, p)
-	if errors.Is(err, storage.ErrUnsupported) {
+	if errors.Is(err, eventstore.ErrUnsupported) {
 		err = fmt.Errorf("%w: set relay.retention in the catalogue", err)
 	}
 	return result.Enqueued, err

@@ -8,7 +8,8 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 // runInboxChange changes the dead or waiting messages that the flags select.
@@ -71,9 +72,9 @@ func (c *call) explainUnparked(ctx context.Context, f inboxstore.Filter) {
 }
 
 func countMessages(
-	ctx context.Context, o inboxstore.Operator, f inboxstore.Filter,
+	ctx context.Context, o consumerstore.Store, f inboxstore.Filter,
 ) (dead, waiting int, _ error) {
-	r, err := o.CountDeadMessages(ctx, inboxstore.CountDeadMessagesParams{Filter: f})
+	r, err := o.CountDeadMessages(ctx, consumerstore.CountDeadMessagesParams{Filter: f})
 	for _, group := range r.Counts {
 		dead, waiting = dead+group.Messages-group.Waiting, waiting+group.Waiting
 	}

@@ -8,15 +8,14 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
-type jobStore = operation.JobStore
-
 // jobStore returns the operations on jobs, which the store has if the catalogue has jobs.
-func (c *call) jobStore() (jobStore, error) {
-	if store, ok := c.Store.(jobStore); ok {
-		return store, nil
+func (c *call) jobStore() (*parts.Store, error) {
+	if c.Store.Jobs != nil {
+		return c.Store, nil
 	}
 	return nil, fmt.Errorf("%s: the service has no jobs", c.command.name)
 }
@@ -45,7 +44,7 @@ func withJobs(run func(jobCall, context.Context) error) func(context.Context, *c
 
 type jobCall struct {
 	*call
-	store jobStore
+	store *parts.Store
 }
 
 func (c jobCall) checkNames(names, known []string) error {
@@ -171,7 +170,7 @@ func (c jobCall) setPaused(ctx context.Context) error {
 
 // namesOf returns the catalogue's names for the noun "queue" or "schedule".
 func (c jobCall) namesOf(noun string) (names []string) {
-	for _, t := range c.store.JobTypes() {
+	for _, t := range jobs.TypesOf(c.store) {
 		if noun == "queue" {
 			names = append(names, t.Queue)
 		} else if t.Cron != "" {

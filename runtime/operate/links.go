@@ -10,7 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/history"
 	"github.com/outboxgen/outboxgen/internal/runtime/logs"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -39,9 +39,9 @@ func linksOf(
 	return l
 }
 
-func (c *call) linksOfEvent(ctx context.Context, e *storage.EventStatus, now time.Time) links {
+func (c *call) linksOfEvent(ctx context.Context, e *eventstore.EventStatus, now time.Time) links {
 	r := c.historyReader(now)
-	l := linksOf(ctx, r, e.ID, e.CreatedAt, e.Headers[storage.HeaderTraceparent])
+	l := linksOf(ctx, r, e.ID, e.CreatedAt, e.Headers[eventstore.HeaderTraceparent])
 	consumers, err := r.Consumers(ctx, *e)
 	if err != nil {
 		l.Gaps = append(l.Gaps, err.Error())

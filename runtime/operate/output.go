@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -87,41 +87,41 @@ func age(d time.Duration) string        { return operation.Age(d) }
 
 // eventJSON is how --json prints an event. Times are in UTC.
 type eventJSON struct {
-	ID         outbox.ID       `json:"id"`
-	Type       string          `json:"type"` // order.placed@1
-	State      storage.State   `json:"state"`
-	Topic      string          `json:"topic"`
-	Key        string          `json:"key,omitempty"`
-	Shard      int32           `json:"shard"`
-	Seq        int64           `json:"seq"`
-	EnqueuedAt time.Time       `json:"enqueued_at,omitzero"` // not of a delayed event
-	DiedAt     time.Time       `json:"died_at,omitzero"`
-	SentAt     time.Time       `json:"published_at,omitzero"`
-	NextAt     time.Time       `json:"next_at,omitzero"`
-	Attempts   int32           `json:"attempts"`
-	Replays    int32           `json:"replays"`
-	Blocking   bool            `json:"blocking,omitempty"` // its key waits for it
-	Error      string          `json:"error,omitempty"`
-	Cause      outbox.ID       `json:"causation_id,omitzero"`
-	Payload    json.RawMessage `json:"payload,omitempty"`
+	ID         outbox.ID        `json:"id"`
+	Type       string           `json:"type"` // order.placed@1
+	State      eventstore.State `json:"state"`
+	Topic      string           `json:"topic"`
+	Key        string           `json:"key,omitempty"`
+	Shard      int32            `json:"shard"`
+	Seq        int64            `json:"seq"`
+	EnqueuedAt time.Time        `json:"enqueued_at,omitzero"` // not of a delayed event
+	DiedAt     time.Time        `json:"died_at,omitzero"`
+	SentAt     time.Time        `json:"published_at,omitzero"`
+	NextAt     time.Time        `json:"next_at,omitzero"`
+	Attempts   int32            `json:"attempts"`
+	Replays    int32            `json:"replays"`
+	Blocking   bool             `json:"blocking,omitempty"` // its key waits for it
+	Error      string           `json:"error,omitempty"`
+	Cause      outbox.ID        `json:"causation_id,omitzero"`
+	Payload    json.RawMessage  `json:"payload,omitempty"`
 
 	PublishedID outbox.ID `json:"published_id,omitzero"` // in show, if it differs from ID
 	links
 }
 
-func jsonOf(e *storage.EventStatus) eventJSON {
+func jsonOf(e *eventstore.EventStatus) eventJSON {
 	v := eventJSON{
 		ID: e.ID, Type: e.TypeName(), State: e.State, Topic: e.Topic, Key: e.Key, Shard: e.Shard,
 		Seq: e.Seq, Attempts: e.Attempts, Replays: e.Replays, Blocking: e.Blocking, Error: e.Error,
 		NextAt: e.NextAt.UTC(), Cause: e.CausationID,
 	}
-	if e.State != storage.StateDelayed {
+	if e.State != eventstore.StateDelayed {
 		v.EnqueuedAt = e.CreatedAt.UTC()
 	}
 	switch e.State {
-	case storage.StateDead:
+	case eventstore.StateDead:
 		v.DiedAt = e.At.UTC()
-	case storage.StatePublished:
+	case eventstore.StatePublished:
 		v.SentAt = e.At.UTC()
 	}
 	return v

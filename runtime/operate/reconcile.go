@@ -8,9 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/reconcilestore"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
 
@@ -31,7 +30,7 @@ func reconcileFlags(c *call) {
 }
 
 func runReconcile(ctx context.Context, c *call) error {
-	store := contract.Of(c.Store).Reconcile
+	store := declared.Reconciler(c.Store)
 	if store == nil {
 		return errors.New("reconcile: no event in the catalogue declares reconcile")
 	}
@@ -70,7 +69,7 @@ func (c *call) listMissing(ctx context.Context, s reconcile.Store, rules []recon
 	defer l.flush()
 	verdict, summary := "No events are missing.", ""
 	for _, r := range rules {
-		covered, err := r.Check(ctx, s, func(f reconcilestore.Finding) error {
+		covered, err := r.Check(ctx, s, func(f reconcile.Finding) error {
 			l.add(missingJSON{r.Type, f.Key, f.Since}, r.Type, f.Since.Format(time.DateTime), f.Key)
 			if l.rows%operation.BatchSize == 0 {
 				l.flush()
@@ -96,7 +95,7 @@ func (c *call) listMissing(ctx context.Context, s reconcile.Store, rules []recon
 	return nil
 }
 
-func describeCoverage(r reconcile.Rule, c reconcilestore.Coverage) string {
+func describeCoverage(r reconcile.Rule, c reconcile.Coverage) string {
 	text := fmt.Sprintf("%s: rows checked: %d, from %s to %s UTC\n", r.Type, c.Rows,
 		c.From.Format(time.DateTime), c.To.Format(time.DateTime))
 	if r.MaxAge > r.Retention {
@@ -142,7 +141,7 @@ func (c *call) repairChange(
 ) change {
 	var keys []string
 	count := func(ctx context.Context) (int, error) {
-		covered, err := r.Check(ctx, s, func(f reconcilestore.Finding) error {
+		covered, err := r.Check(ctx, s, func(f reconcile.Finding) error {
 			keys = append(keys, f.Key)
 			return nil
 		})
@@ -170,7 +169,7 @@ func (c *call) repairChange(
 
 // reconciliations checks that the reconciled tables can be read.
 func (v *verification) reconciliations(ctx context.Context) {
-	s := contract.Of(v.Store).Reconcile
+	s := declared.Reconciler(v.Store)
 	if s == nil {
 		return
 	}

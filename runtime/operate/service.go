@@ -11,8 +11,9 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgcatalog"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
@@ -104,10 +105,10 @@ func runMigrate(ctx context.Context, c *call) error {
 
 // protect takes new tables away from the roles of a public API. It ignores a store that does not
 // answer, because Migrate may have a connection of its own, and the service repeats the work.
-func protect(ctx context.Context, store any) error {
+func protect(ctx context.Context, store *parts.Store) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	if err := pgcatalog.Protect(ctx, store); errors.Is(err, storage.ErrUnusable) {
+	if err := pgcatalog.Protect(ctx, store.Postgres); errors.Is(err, eventstore.ErrUnusable) {
 		return err
 	}
 	return nil
@@ -121,7 +122,7 @@ func (c *call) checkServer(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	return storage.CheckServer(ctx, c.Store)
+	return eventstore.CheckServer(ctx, c.Store)
 }
 
 // runSetup prepares the broker ahead of a deploy, possibly with an administrator's credentials.

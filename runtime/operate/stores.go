@@ -13,8 +13,8 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/multistore"
 	"github.com/outboxgen/outboxgen/internal/runtime/offline"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgcatalog"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
@@ -171,7 +171,7 @@ func (c *call) migrateStore(ctx context.Context) (err error) {
 	if st.Migrate != nil {
 		err = adviseSearchPath(st.Migrate(ctx), st.Location)
 	} else {
-		_, err = st.Store.Inspect(ctx, storage.InspectParams{})
+		_, err = st.Store.Inspect(ctx, eventstore.InspectParams{})
 		if err == nil && st.CheckMigrations != nil {
 			err = st.CheckMigrations(ctx)
 		}
@@ -184,13 +184,13 @@ func (c *call) migrateStore(ctx context.Context) (err error) {
 		err = st.CheckSchema(ctx)
 	}
 	if err == nil {
-		_, fault := st.Store.Inspect(ctx, storage.InspectParams{})
-		if errors.Is(fault, storage.ErrOtherService) { // and no migration has renamed it
+		_, fault := st.Store.Inspect(ctx, eventstore.InspectParams{})
+		if errors.Is(fault, eventstore.ErrOtherService) { // and no migration has renamed it
 			err = fault
 		}
 	}
 	if err == nil {
-		err = pgcatalog.RepairFunctions(ctx, st.Store)
+		err = pgcatalog.RepairFunctions(ctx, st.Store.Postgres)
 	}
 	if err == nil {
 		err = protect(ctx, st.Store)
@@ -231,7 +231,7 @@ func (t *multiStoreCommand) conclude(errs []error) (result error) {
 	errOfText := map[string]error{}
 	direct := multistore.Direct
 	if t.isMigrating { // a failure of migrate must not gain the advice to run migrate
-		direct = storage.DirectAdvice
+		direct = eventstore.DirectAdvice
 	}
 	var missing notFound
 	found, failures := false, 0

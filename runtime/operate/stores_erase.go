@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/offline"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/erase"
@@ -133,7 +132,7 @@ func (t *multiStoreCommand) searchStores(
 			previous != nil && len(report.Behind) > 0 {
 			return
 		}
-		db, err := st.Store.(erasestore.Source).Erasure(nil)
+		db, err := st.Store.Erasure.Erasure(nil)
 		mu.Lock()
 		defer mu.Unlock()
 		if err == nil {

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/offline"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 
@@ -58,12 +58,12 @@ func (t *multiStoreCommand) rename(ctx context.Context, from string) error {
 	}
 	defer st.Close()
 	c, name := t.callOn(st, t.Process), t.chosen[0].Name
-	store := contract.Of(st.Store).Renamer
+	store := st.Store.Renamer
 	switch {
 	case store == nil:
 		return errors.New("this command needs the generated store, which the program has wrapped")
 	case st.Identity.Name == "":
-		return storage.MigrateAdvice{Err: errors.New("the database has no name yet")}
+		return eventstore.MigrateAdvice{Err: errors.New("the database has no name yet")}
 	}
 	err = c.checkAtRest(ctx)
 	if err == nil && c.args.write {
@@ -89,11 +89,11 @@ func (t *multiStoreCommand) rename(ctx context.Context, from string) error {
 // already have been published under its former id, and a copy repeats all the original's work.
 func (c *call) checkAtRest(ctx context.Context) error {
 	s, reader := &survey.Survey{Now: time.Now(), Limit: survey.Limit}, c.reader()
-	err := cmp.Or(reader.ReadOutbox(ctx, s, storage.StatePending, storage.StateDelayed),
+	err := cmp.Or(reader.ReadOutbox(ctx, s, eventstore.StatePending, eventstore.StateDelayed),
 		reader.ReadWork(ctx, s, true, true))
 	pending, other := 0, 0
 	for _, e := range s.Events {
-		if e.State == storage.StatePending {
+		if e.State == eventstore.StatePending {
 			pending += e.Events
 		} else {
 			other += e.Events
@@ -133,8 +133,8 @@ func (t *multiStoreCommand) checkIsCopy(ctx context.Context, of string, entry st
 		return fmt.Errorf("compare it with the store %s: %w", of, err)
 	}
 	defer original.Close()
-	log, err := original.Store.ListActions(ctx, storage.ListActionsParams{Limit: defaultLimit})
-	if slices.ContainsFunc(log.Actions, func(a storage.Action) bool { return a.ID == entry }) {
+	log, err := original.Store.ListActions(ctx, eventstore.ListActionsParams{Limit: defaultLimit})
+	if slices.ContainsFunc(log.Actions, func(a eventstore.Action) bool { return a.ID == entry }) {
 		return fmt.Errorf("it is the listed store %s, not a copy; correct the list", of)
 	}
 	return err

@@ -12,10 +12,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/internal/runtime/external"
 	"github.com/outboxgen/outboxgen/internal/runtime/incoming"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -142,13 +141,13 @@ func (s *sample) message() (*outbox.Message, error) {
 
 // consumersToTry returns the consumers that have the name and the topic, where these are given.
 func (c *call) consumersToTry(name, topic string) (all []binding.Consumer, _ error) {
-	declared := c.Service.Handlers.Consumers
-	if store := contract.Of(c.Store); store.Catalogue != nil && !c.isBound() {
-		declared = store.Consumers()
+	consumers := c.Service.Handlers.Consumers
+	if handlers, ok := declared.Handlers(c.Store); ok && !c.isBound() {
+		consumers = handlers.Consumers
 	}
 	var known []string
-	for _, consumer := range declared {
-		if _, ok := consumer.Inbox.(inboxstore.Commanded); !ok {
+	for _, consumer := range consumers {
+		if declared.CommandsOf(consumer.Inbox) == nil {
 			continue
 		}
 		topics := consumer.Inbox.Config().Topics
@@ -188,7 +187,7 @@ func (c *call) try(
 	if t, known := c.typeOf(m.Type, m.Version); known && err == nil {
 		err = t.Check(m.Payload)
 	}
-	v.Result, v.Reason = consumer.Inbox.(inboxstore.Commanded).Commands().Predict(m, err)
+	v.Result, v.Reason = declared.CommandsOf(consumer.Inbox).Predict(m, err)
 	if m.Type == external.Untyped || external.IsUndeclared(m.Type) {
 		return v, nil
 	}

@@ -13,8 +13,9 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // brokerTimeout is how long verify waits for the broker.
@@ -40,9 +41,9 @@ type findingJSON struct {
 
 // storedJSON is how --json prints how many events there are in a state, for outboxgen retire.
 type storedJSON struct {
-	Type   string        `json:"type"`
-	State  storage.State `json:"state"`
-	Events int           `json:"events"`
+	Type   string           `json:"type"`
+	State  eventstore.State `json:"state"`
+	Events int              `json:"events"`
 }
 
 // report prints the result of a check, which has passed if there are no problems.
@@ -125,9 +126,9 @@ func (v *verification) database(ctx context.Context) error {
 		return errProblems
 	}
 	asked := time.Now()
-	state, err := v.Store.Inspect(ctx, storage.InspectParams{Diagnose: true})
+	state, err := v.Store.Inspect(ctx, eventstore.InspectParams{Diagnose: true})
 	switch {
-	case errors.Is(err, storage.ErrUnusable):
+	case errors.Is(err, eventstore.ErrUnusable):
 		v.report("tables", v.directed(err))
 		return errProblems // the other checks would only say the same
 	case err != nil:
@@ -158,7 +159,7 @@ func (v *verification) database(ctx context.Context) error {
 // payloads reads what is in the database with the code of this release: what waits, what is dead,
 // and what can be published again.
 func (v *verification) payloads(ctx context.Context, sample int) error {
-	counted, err := v.Store.CountEvents(ctx, storage.CountEventsParams{})
+	counted, err := v.Store.CountEvents(ctx, eventstore.CountEventsParams{})
 	if err != nil {
 		return err
 	}
@@ -169,7 +170,7 @@ func (v *verification) payloads(ctx context.Context, sample int) error {
 	var problems []string
 	for _, g := range slices.SortedFunc(maps.Keys(events), group.compare) {
 		if v.json {
-			v.emit(storedJSON{storage.TypeName(g.name, int(g.version)), g.state, events[g]})
+			v.emit(storedJSON{eventstore.TypeName(g.name, int(g.version)), g.state, events[g]})
 		}
 		problem, err := v.group(ctx, g, events[g], sample)
 		if err != nil {
@@ -185,7 +186,7 @@ func (v *verification) payloads(ctx context.Context, sample int) error {
 
 // group is the events of one state and type.
 type group struct {
-	state   storage.State
+	state   eventstore.State
 	name    string
 	version int32
 }
@@ -199,19 +200,19 @@ func (g group) compare(h group) int {
 func (v *verification) group(
 	ctx context.Context, g group, events, sample int,
 ) (problem string, err error) {
-	name := storage.TypeName(g.name, int(g.version))
+	name := eventstore.TypeName(g.name, int(g.version))
 	t, known := v.typeOf(g.name, g.version)
 	if !known {
 		return fmt.Sprintf("%s: %d %s, and this release does not know the type; keep it in the "+
 			"catalogue until they are gone", name, events, g.state), nil
 	}
-	p := storage.FindEventsParams{
+	p := eventstore.FindEventsParams{
 		State: g.state, Filter: storage.Filter{Type: g.name, Version: g.version},
 		Limit: payloadPageSize, Payloads: true,
 	}
 	var read, unreadable int
 	var first error
-	err = operation.EachPage(ctx, v.Store, p, func(page []storage.EventStatus) (bool, error) {
+	err = operation.EachPage(ctx, v.Store, p, func(page []eventstore.EventStatus) (bool, error) {
 		for _, e := range page {
 			if sample > 0 && read == sample {
 				return false, nil

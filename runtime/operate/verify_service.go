@@ -108,7 +108,7 @@ func (v *verification) rights(ctx context.Context) {
 
 // functions reports a maintenance function whose schema has been renamed or copied.
 func (v *verification) functions(ctx context.Context) {
-	all, err := pgcatalog.MisdirectedFunctions(ctx, v.Store)
+	all, err := pgcatalog.MisdirectedFunctions(ctx, v.Store.Postgres)
 	if err != nil {
 		v.warn("pruning", err.Error())
 		return

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // cause is the reason for a wake-up. A higher one asks for more reads.
@@ -82,7 +82,7 @@ func (a *announcements) collect(s *source) {
 }
 
 // read notes the items of a read, and reports whether a wake-up named the shard of each.
-func (a *announcements) read(items []storage.Item) (announced bool) {
+func (a *announcements) read(items []eventstore.Item) (announced bool) {
 	a.collect(&a.local)
 	a.collect(&a.remote)
 	for i := range items {

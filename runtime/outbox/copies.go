@@ -8,31 +8,25 @@ import (
 	"strconv"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // inOrder ends the policy of a copy whose event was neither delayed nor republished. If two such
 // copies of one id die, their seqs show which is the correction. Generated queries read this word.
 const inOrder = " inorder"
 
-// copyStore is implemented by the generated stores of catalogues with consumers.
-type copyStore interface {
-	storage.Operator
-	relayed.Copier
-}
-
 // IsCopy implements relayed.Event.
 func (p publication) IsCopy() bool { return p.item.Headers[relayed.OriginHeader] != "" }
 
 // Copy implements relayed.Event.
 func (p publication) Copy(ctx context.Context, consumers []string) error {
-	store := p.copier
-	if store == nil {
-		return Unreachable(errors.New("outbox: independent consumers need the unwrapped store " +
-			"of a catalogue with consumers"))
+	if p.store.Copier == nil {
+		return Unreachable(errors.New("outbox: independent consumers need the store of a " +
+			" catalogue with consumers"))
 	}
 	m := messageOf(p.item)
-	text, err := json.Marshal(relayed.NewOrigin(m))
+	text, err := json.Marshal(relayed.NewOrigin(eventOf(p.item)))
 	if err != nil {
 		return err
 	}
@@ -43,7 +37,7 @@ func (p publication) Copy(ctx context.Context, consumers []string) error {
 	maps.Copy(headers, m.Headers)
 	encoded, _ := json.Marshal(headers) // strings always encode
 	suffix := ""
-	if m.OnlyFor == "" && !relayed.WasDelayed(m) {
+	if m.OnlyFor == "" && !relayed.WasDelayed(m.Headers, m.CreatedAt) {
 		suffix = inOrder
 	}
 	rows := make([]storage.Row, len(consumers))
@@ -58,28 +52,44 @@ func (p publication) Copy(ctx context.Context, consumers []string) error {
 			Headers: encoded, CausationID: m.CausationID, Policy: policy.String() + suffix,
 		}
 	}
-	defer p.store.Doorbell().Ring()
-	return Unreachable(store.CopyEvent(ctx, p.item, rows))
+	defer p.store.Doorbell.RingAll()
+	return Unreachable(p.store.Copier.CopyEvent(ctx, p.item, rows))
 }
 
 // messageOf returns the message to publish for a row. For a copy, that is the original event,
 // addressed to the copy's consumer.
-func messageOf(i *storage.Item) *Message {
-	if i.OnlyFor == "" {
+func messageOf(i *eventstore.Item) *Message {
+	e := eventOf(i)
+	m := &Message{
+		ID: e.ID, Type: e.Type, Version: e.Version, Source: e.Source, Topic: e.Topic, Key: e.Key,
+		Payload: e.Payload, ContentType: e.ContentType, Headers: e.Headers,
+		CausationID: e.CausationID, CreatedAt: e.CreatedAt,
+		OnlyFor: i.Policy.OnlyFor, ReplayID: i.Policy.ReplayID,
+		Wire: Wire(i.Policy.Wire), Schema: Schema(i.Policy.Schema),
+	}
+
+	isCopy := e != &i.Message
+	if isCopy && m.ReplayID == m.ID {
+		m.ReplayID = ID{}
+	}
+	return m
+}
+
+// eventOf returns a row's own message, or the original event if the row is a copy.
+func eventOf(i *eventstore.Item) *storage.Message {
+	if i.Policy.OnlyFor == "" {
 		return &i.Message
 	}
 	o, isCopy := relayed.OriginOf(&i.Message)
 	if !isCopy {
 		return &i.Message // an operator's replay
 	}
+
 	m := i.Message
 	m.ID, m.Topic, m.Key, m.CreatedAt = o.ID, o.Topic, o.Key, o.CreatedAt
-	if m.ReplayID == m.ID {
-		m.ReplayID = ID{}
-	}
 	m.Headers = maps.Clone(m.Headers)
 	delete(m.Headers, relayed.OriginHeader)
-	if !o.IsTimed && relayed.EnqueuedAt(&m).Equal(m.CreatedAt) {
+	if !o.IsTimed && relayed.EnqueuedAt(m.Headers, m.CreatedAt).Equal(m.CreatedAt) {
 		delete(m.Headers, relayed.EnqueuedHeader) // the event did not have it
 	}
 	return &m

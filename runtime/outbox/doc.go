@@ -24,9 +24,9 @@
 //		return err
 //	})
 //
-// The other names are for generated code, which implements [storage.Store], for transports, which
-// implement [Publisher], and for programs that run a [Relay] themselves. For consumers, see package
-// inbox. The shop has [runnable examples] with generated code.
+// The other names are for generated code, which implements [*eventstore.Core], for transports,
+// which implement [Publisher], and for programs that run a [Relay] themselves. For consumers, see
+// package inbox. The shop has [runnable examples] with generated code.
 //
 // # Guarantees
 //

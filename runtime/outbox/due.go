@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 )
 
@@ -19,22 +19,22 @@ const (
 // duePositions says where the polls for due retries and delayed events start. An old snapshot keeps
 // the index entries of finished events, and a poll from the start would pass over all of them.
 type duePositions struct {
-	latest atomic.Pointer[storage.FindOldestDueResult]
+	latest atomic.Pointer[eventstore.FindOldestDueResult]
 }
 
 // get returns zero times, which exclude no event, unless the last search has succeeded.
-func (p *duePositions) get() storage.FindOldestDueResult {
+func (p *duePositions) get() eventstore.FindOldestDueResult {
 	if latest := p.latest.Load(); latest != nil {
 		return *latest
 	}
-	return storage.FindOldestDueResult{}
+	return eventstore.FindOldestDueResult{}
 }
 
 // follow updates the positions until ctx ends. Each search reads the indexes from their start, so
 // it moves a position back to any event that the polls have missed.
-func (p *duePositions) follow(ctx context.Context, store storage.Store) {
-	finder, ok := store.(storage.DueFinder)
-	if !ok {
+func (p *duePositions) follow(ctx context.Context, store *eventstore.Core) {
+	finder := store.DueFinder
+	if finder == nil {
 		return
 	}
 	defer p.latest.Store(nil)
@@ -43,7 +43,7 @@ func (p *duePositions) follow(ctx context.Context, store storage.Store) {
 	for ctx.Err() == nil {
 		began := time.Now()
 		limited, cancel := context.WithTimeout(queryCtx, maxDueSearch)
-		oldest, err := finder.FindOldestDue(limited, storage.FindOldestDueParams{})
+		oldest, err := finder.FindOldestDue(limited, eventstore.FindOldestDueParams{})
 		cancel()
 		if err != nil { // the polls themselves report an outage
 			p.latest.Store(nil)

@@ -11,11 +11,13 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
@@ -143,7 +145,9 @@ func checkFactsShareIDs(rows []storage.Row) error {
 		ofKey := versions[group{name: r.Type, key: r.Key}]
 		ofID := versions[group{r.Type, r.Key, r.ID}]
 		if len(ofID) < len(ofKey) {
-			return &EventError{Type: storage.TypeName(r.Type, int(r.Version)), Err: errTwoVersions}
+			return &EventError{
+				Type: eventstore.TypeName(r.Type, int(r.Version)), Err: errTwoVersions,
+			}
 		}
 	}
 	return nil
@@ -194,7 +198,7 @@ func checkVersions[E Event](versions []E) error {
 func optionsOf(ctx context.Context, opts []EnqueueOption) (o enqueueOptions) {
 	o.causation = enclosing.Cause(ctx)
 	if traceparent := Traceparent(ctx); traceparent != "" {
-		WithHeader(storage.HeaderTraceparent, traceparent)(&o)
+		WithHeader(eventstore.HeaderTraceparent, traceparent)(&o)
 	}
 	for _, opt := range opts {
 		opt(&o)
@@ -273,7 +277,7 @@ func fillRow(r *storage.Row, e Event, shards int, o *enqueueOptions) (err error)
 	*r = storage.Row{
 		Shard: shardOf(key, shards), ID: id, Type: t.Name, Version: int32(t.Version),
 		Topic: t.Topic, Key: key, IsIDChosen: isIDChosen,
-		ContentType: storage.ContentType, Policy: t.policy(key).String(),
+		ContentType: eventstore.ContentType, Policy: t.policy(key).String(),
 	}
 	r.Payload, err = payload.Marshal(e)
 	if err == nil && t.MaxBytes > 0 && len(r.Payload) > t.MaxBytes {
@@ -293,7 +297,7 @@ func checkKey(t EventType, key string) error {
 		return fmt.Errorf("the key field is empty")
 	case len(key) > MaxKeyBytes:
 		return fmt.Errorf("the key has %d bytes, at most %d are allowed", len(key), MaxKeyBytes)
-	case !storage.Storable(key):
+	case !eventstore.Storable(key):
 		return fmt.Errorf("the key is not valid UTF-8, or contains a NUL")
 	}
 	return nil

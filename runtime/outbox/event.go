@@ -1,16 +1,16 @@
 package outbox
 
 import (
+	"fmt"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
-// SupportsGenerated10 ties generated code to the runtime of its own release. Generated code refers
+// SupportsGenerated11 ties generated code to the runtime of its own release. Generated code refers
 // to the constant at one line, whose comment says to regenerate. Each release that changes the
 // templates renames the constant, so that the code of any other release fails to compile there.
-const SupportsGenerated10 = true
+const SupportsGenerated11 = true
 
 // Ordering specifies the order in which events with the same key are published.
 type Ordering uint8
@@ -59,29 +59,65 @@ type EventType struct {
 	Scope Scope
 }
 
-// Scope holds the catalogue's keys scope and first_tenant, as the fields Header and FirstTenant.
-type Scope = propagation.Scope
+// Scope is the catalogue's statement of which header names the tenant. The zero value keeps no
+// tenants apart.
+type Scope struct {
+	// Header is the name of the header.
+	Header string
+	// FirstTenant is the value of the header whose ids are those of a catalogue without a scope.
+	FirstTenant string
+}
 
-// Schema locates an event's schema in a schema registry. [storage.RegisteredSchema] lists its
-// fields.
-type Schema = storage.RegisteredSchema
+// Qualifier returns the text that sets apart the derived ids and unique values of the tenant that
+// the headers name. It returns "" if those need none, and an error if the header is missing.
+func (s Scope) Qualifier(headers map[string]string) (string, error) {
+	if s.Header == "" {
+		return "", nil
+	}
+	switch tenant := headers[s.Header]; tenant {
+	case "":
+		return "", fmt.Errorf("the header %q is missing, and the catalogue's scope needs it to "+
+			"detect duplicates; set it with outbox.ContextWithHeader", s.Header)
+	case s.FirstTenant:
+		return "", nil
+	default:
+		return tenant, nil
+	}
+}
 
-// Wire specifies the form of an event's messages. [storage.Wire] lists its fields.
-type Wire = storage.Wire
+// Schema names an event's codec, and locates its schema in a schema registry. It is zero
+// for plain JSON.
+type Schema struct {
+	Codec    string // avro, protobuf or json_schema
+	Subject  string
+	Record   string // the full name of an Avro record or Protobuf message, or ""
+	Recorded bool   // the event must be written with the schema that its catalogue records
+	// Framing is "none" for Protobuf without a registry, which has no Subject, and otherwise "".
+	Framing string
+}
+
+// Wire specifies the form of an event's messages. The zero value is the publisher's usual
+// CloudEvent, with the type name@version.
+type Wire struct {
+	Type     string // such as com.acme.OrderPlaced
+	Envelope string // "structured" or "plain"
+	// IDHeader and TypeHeader name the headers of a plain message.
+	IDHeader, TypeHeader string
+}
 
 // policy returns what is stored with an event that has a key, or has none.
-func (t EventType) policy(key string) storage.Policy {
-	return storage.Policy{
+func (t EventType) policy(key string) eventstore.Policy {
+	return eventstore.Policy{
 		Strict:        t.Ordering == OrderingStrict,
 		Unordered:     t.Ordering == OrderingNone && key != "",
 		MaxAttempts:   int32(t.Retry.MaxAttempts),
-		MinRetryDelay: t.Retry.MinDelay, MaxRetryDelay: t.Retry.MaxDelay, Wire: t.Wire,
-		Schema: t.Schema,
+		MinRetryDelay: t.Retry.MinDelay, MaxRetryDelay: t.Retry.MaxDelay,
+		Wire: eventstore.Wire(t.Wire), Schema: eventstore.RegisteredSchema(t.Schema),
 	}
 }
 
 // String returns the versioned name, such as order.placed@1.
-func (t EventType) String() string { return storage.TypeName(t.Name, t.Version) }
+func (t EventType) String() string { return eventstore.TypeName(t.Name, t.Version) }
 
 // Event is implemented by generated payload types. Each generated package also declares a narrower
 // Event interface that accepts only its own catalogue's types.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // MaxHeaderBytes is the maximum total size of an event's header names and values.
@@ -23,7 +23,7 @@ var errHeaderBytes = fmt.Errorf("at most %d are allowed", MaxHeaderBytes)
 // propagated has the headers that carry a trace from outside (W3C Trace Context and Baggage), in
 // the order in which they get the room that is left. The service did not make them, so an invalid
 // one is dropped, and the event is enqueued without it.
-var propagated = []string{storage.HeaderTraceparent, "tracestate", "baggage"}
+var propagated = []string{eventstore.HeaderTraceparent, "tracestate", "baggage"}
 
 // canonicalName returns the name in lower case if it is that of a propagated header.
 func canonicalName(name string) string {
@@ -71,7 +71,7 @@ func ValidHeaders(headers map[string]string) map[string]string {
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
 		if value := headers[name]; isStoreHeader(name, value) && len(value) <= maxStoreHeader &&
 			checkHeader(name, value) == nil {
-			kept[storage.HeaderStore] = value // the relay adds it beyond the limit
+			kept[eventstore.HeaderStore] = value // the relay adds it beyond the limit
 		} else if name == relayed.EnqueuedHeader && len(value) == 16 &&
 			strings.Trim(value, "0123456789") == "" {
 			kept[name] = value // so does the database
@@ -93,7 +93,7 @@ func addFitting(kept map[string]string, size int, headers map[string]string, nam
 			continue
 		}
 		// tracestate is part of traceparent (3.3)
-		if name == "tracestate" && kept[storage.HeaderTraceparent] == "" {
+		if name == "tracestate" && kept[eventstore.HeaderTraceparent] == "" {
 			continue
 		}
 		kept[name], size = value, size+len(name)+len(value)
@@ -136,7 +136,7 @@ func checkHeader(name, value string) error {
 	if err := propagation.CheckValue(name, value); err != nil {
 		return err
 	}
-	if name == storage.HeaderTraceparent && !isTraceparent(value) {
+	if name == eventstore.HeaderTraceparent && !isTraceparent(value) {
 		return fmt.Errorf("header %q: not a traceparent", name)
 	}
 	return nil

@@ -9,7 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
 )
@@ -58,7 +58,7 @@ func (h *health) isFailing(task string) bool {
 // connection may be broken without an error, as happens after a failover, and others may be, too.
 // The store then closes its connections. It also does so if a connection cannot write.
 func bounded(
-	ctx context.Context, store storage.Store, limit time.Duration,
+	ctx context.Context, store *eventstore.Core, limit time.Duration,
 	f func(ctx context.Context) error,
 ) error {
 	call := waits.Watch(ctx, "relay database call", limit)
@@ -70,7 +70,7 @@ func bounded(
 		call.Beat()
 		reset, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 		defer cancel()
-		if _, failed := store.Reset(reset, storage.ResetParams{}); failed != nil {
+		if _, failed := store.Reset(reset, eventstore.ResetParams{}); failed != nil {
 			err = errors.Join(err, failed)
 		}
 	}

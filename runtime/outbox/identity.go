@@ -4,28 +4,30 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // maxStoreHeader is longer than the name of any store.
 const maxStoreHeader = 64
 
 // isStoreHeader ignores case, as some protocols do.
-func isStoreHeader(name, _ string) bool { return strings.EqualFold(name, storage.HeaderStore) }
+func isStoreHeader(name, _ string) bool { return strings.EqualFold(name, eventstore.HeaderStore) }
 
 // outgoing returns the message for a row. A named store adds its name, and makes the ids its own.
-func (s *sessionState) outgoing(i *storage.Item) *Message {
+func (s *sessionState) outgoing(i *eventstore.Item) *Message {
+	m := messageOf(i)
 	if s.identity.Name == "" {
-		return messageOf(i)
+		return m
 	}
-	m := *messageOf(i)
+
 	m.ID, m.ReplayID = s.identity.PublishedID(m.ID), s.identity.PublishedID(m.ReplayID)
 	headers := make(map[string]string, len(m.Headers)+1)
 	maps.Copy(headers, m.Headers)
 	maps.DeleteFunc(headers, isStoreHeader) // a forwarded one must not redirect the message
-	headers[storage.HeaderStore] = s.identity.Name
-	if m.Headers = headers; s.identity.Scoped {
+	headers[eventstore.HeaderStore] = s.identity.Name
+	m.Headers = headers
+	if s.identity.Scoped {
 		m.KeyScope = s.identity.Name
 	}
-	return &m
+	return m
 }

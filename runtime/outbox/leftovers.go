@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // leftovers remembers which consumers have copies in the outbox, for a relay that writes none
@@ -17,7 +17,7 @@ import (
 // changes owner.
 type leftovers struct {
 	mu        sync.Mutex
-	consumers map[storage.Ownership][]string
+	consumers map[eventstore.Ownership][]string
 	counted   time.Time
 }
 
@@ -28,22 +28,22 @@ const (
 
 // CheckOvertaking implements relayed.Event.
 func (p publication) CheckOvertaking(ctx context.Context) error {
-	store := p.copier
-	if store == nil || p.item.OrderingKey() == "" {
+	store := p.store
+	if store.Copier == nil || p.item.OrderingKey() == "" {
 		return nil
 	}
 	consumers, err := p.consumersWithCopies(store)
 	if err != nil || len(consumers) == 0 {
 		return Unreachable(err)
 	}
-	keys := make([]storage.KeyRead, len(consumers))
+	keys := make([]eventstore.KeyRead, len(consumers))
 	for i, consumer := range consumers {
-		keys[i] = storage.KeyRead{
+		keys[i] = eventstore.KeyRead{
 			Shard: p.item.Shard, Key: relayed.CopyKey(p.item.Key, consumer),
 			To: math.MaxInt64, Limit: 1,
 		}
 	}
-	r, err := p.store.ReadKeys(ctx, storage.ReadKeysParams{Keys: keys})
+	r, err := p.store.ReadKeys(ctx, eventstore.ReadKeysParams{Keys: keys})
 	if err != nil || len(r.Items) == 0 {
 		return Unreachable(err)
 	}
@@ -52,7 +52,7 @@ func (p publication) CheckOvertaking(ctx context.Context) error {
 }
 
 // consumersWithCopies returns the consumers that may have copies in the event's shard.
-func (p publication) consumersWithCopies(store storage.Operator) ([]string, error) {
+func (p publication) consumersWithCopies(store eventstore.Operator) ([]string, error) {
 	l := &p.leftovers
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -67,7 +67,7 @@ func (p publication) consumersWithCopies(store storage.Operator) ([]string, erro
 	if err != nil {
 		return nil, err
 	}
-	l.consumers, l.counted = map[storage.Ownership][]string{}, time.Now()
+	l.consumers, l.counted = map[eventstore.Ownership][]string{}, time.Now()
 	for _, o := range owned {
 		l.consumers[o] = byShard[o.Shard]
 	}
@@ -76,16 +76,17 @@ func (p publication) consumersWithCopies(store storage.Operator) ([]string, erro
 
 // findCopies returns the consumers with pending or blocking copies, by shard. It looks for blocking
 // ones twice, because a copy can change state between two counts.
-func findCopies(ctx context.Context, store storage.Operator) (map[int32][]string, error) {
+func findCopies(ctx context.Context, store eventstore.Operator) (map[int32][]string, error) {
 	found := map[int32][]string{}
-	for _, s := range []storage.State{storage.StateDead, storage.StatePending, storage.StateDead} {
-		r, err := store.CountEvents(ctx, storage.CountEventsParams{State: s})
+	for _, s := range []eventstore.State{eventstore.StateDead, eventstore.StatePending,
+		eventstore.StateDead} {
+		r, err := store.CountEvents(ctx, eventstore.CountEventsParams{State: s})
 		if err != nil {
 			return nil, err
 		}
 		for _, c := range r.Counts {
 			consumer, isCopy := relayed.CopyConsumer(c.Topic)
-			if isCopy && (s == storage.StatePending || c.Holding > 0) &&
+			if isCopy && (s == eventstore.StatePending || c.Holding > 0) &&
 				!slices.Contains(found[c.Shard], consumer) {
 				found[c.Shard] = append(found[c.Shard], consumer)
 			}

@@ -5,9 +5,10 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // observe passes a measurement to the Observer, if there is one.
@@ -44,7 +45,7 @@ type eventGroup struct {
 
 func (counts eventCounts) report(o metrics.Observer) {
 	for g, n := range counts {
-		o.Observe(g.metric.With(float64(n), g.topic, storage.TypeName(g.name, int(g.version))))
+		o.Observe(g.metric.With(float64(n), g.topic, eventstore.TypeName(g.name, int(g.version))))
 	}
 }
 

@@ -4,14 +4,15 @@ import (
 	"context"
 	"errors"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 var errPayloadChanged = errors.New("outbox: the event has been erased or removed since it was read")
 
 // loadPayloads fetches the payloads that the reads of items have left out. After an error, the
 // items must not be published.
-func (s *sessionState) loadPayloads(ctx context.Context, items ...*storage.Item) error {
+func (s *sessionState) loadPayloads(ctx context.Context, items ...*eventstore.Item) error {
 	sizes := map[storage.Position]int{}
 	for _, i := range items {
 		if i.Omitted > 0 {
@@ -40,9 +41,9 @@ func (s *sessionState) loadPayloads(ctx context.Context, items ...*storage.Item)
 func (s *sessionState) readPayloads(
 	ctx context.Context, at []storage.Position,
 ) (map[storage.Position][]byte, error) {
-	var read storage.ReadPayloadsResult
+	var read eventstore.ReadPayloadsResult
 	err := bounded(ctx, s.store, s.config.Lease, func(ctx context.Context) (err error) {
-		read, err = s.store.ReadPayloads(ctx, storage.ReadPayloadsParams{At: at})
+		read, err = s.store.ReadPayloads(ctx, eventstore.ReadPayloadsParams{At: at})
 		return err
 	})
 	s.health.report(ctx, "reading payloads", err)

@@ -5,13 +5,13 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
 )
 
-func init() { scrub.Constant(storage.Overtaken, relayed.HoldingText) }
+func init() { scrub.Constant(eventstore.Overtaken, relayed.HoldingText) }
 
-func sourceOf(i *storage.Item) scrub.Source { return scrub.Event(i.TypeName(), i.Payload) }
+func sourceOf(i *eventstore.Item) scrub.Source { return scrub.Event(i.TypeName(), i.Payload) }
 
 // publishError is a publisher's error without personal data.
 type publishError struct {
@@ -45,12 +45,12 @@ func cleanOutcomes(events []*ledger.Event, outcomes []ledger.Outcome) {
 // storedError returns the text to store for the failure of e.
 func storedError(e *ledger.Event) string {
 	if failure, ok := errors.AsType[*publishError](e.Err); ok && !failure.complete {
-		return scrub.Unmarked(storage.ErrorText(e.Err))
+		return scrub.Unmarked(eventstore.ErrorText(e.Err))
 	}
 	return ownError(e.Item, e.Err)
 }
 
 // ownError is storedError for an error that is known to quote no personal data.
-func ownError(i *storage.Item, err error) string {
+func ownError(i *eventstore.Item, err error) string {
 	return scrub.Marked(scrub.Safe(err), sourceOf(i))
 }

@@ -10,7 +10,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/logs"
 	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // ContextWithHeader returns a context whose events and jobs carry a header, such as a request id or
@@ -57,12 +58,12 @@ func nameLargest(ctx context.Context, err error, headers map[string]string) erro
 // logOf returns the logger for the relay's lines about one event, with the event's trace and
 // propagated headers. Every event of a catalogue propagates the same names, so a row of an unknown
 // type has them too.
-func (c *Config) logOf(m *Message) *slog.Logger {
+func (c *Config) logOf(m *storage.Message) *slog.Logger {
 	var names []string
 	propagates := func(t PayloadType) bool { return t.Propagate != "" }
 	if i := slices.IndexFunc(c.Types, propagates); i >= 0 {
 		names = strings.Fields(c.Types[i].Propagate)
 	}
-	log := c.Logger.With(logs.Origin("", m.Headers[storage.HeaderTraceparent])...)
+	log := c.Logger.With(logs.Origin("", m.Headers[eventstore.HeaderTraceparent])...)
 	return logs.WithHeaders(log, names, m.Headers)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
 )
@@ -46,7 +46,7 @@ func (w worker) run(ctx context.Context) {
 
 // publishUnlessHeld publishes the events of an attempt, unless the broker would lose them.
 func (w worker) publishUnlessHeld(ctx context.Context, a *ledger.Attempt) []ledger.Outcome {
-	topic := messageOf(a.Events[0].Item).Topic
+	topic := eventOf(a.Events[0].Item).Topic
 	err := w.guard.admit(w.reading, topic)
 	if err == nil {
 		outcomes := w.chargeAndPublish(ctx, a)
@@ -68,9 +68,8 @@ func (w worker) publishUnlessHeld(ctx context.Context, a *ledger.Attempt) []ledg
 // chargeAndPublish publishes the events of an attempt, as a batch if it can. If an event may have
 // crashed a relay, its attempt is first counted in the database.
 func (w worker) chargeAndPublish(ctx context.Context, a *ledger.Attempt) []ledger.Outcome {
-	var unloaded []*storage.Item
+	var unloaded []*eventstore.Item
 	for _, e := range a.Events {
-		applyPolicy(e.Item)
 		if e.Omitted > 0 {
 			unloaded = append(unloaded, e.Item)
 		}
@@ -99,12 +98,6 @@ func (w worker) chargeAndPublish(ctx context.Context, a *ledger.Attempt) []ledge
 		}
 	}
 	return w.publishSingly(ctx, a)
-}
-
-// applyPolicy copies the fields that a row's policy stores into the row's message.
-func applyPolicy(i *storage.Item) {
-	i.OnlyFor, i.ReplayID = i.Policy.OnlyFor, i.Policy.ReplayID
-	i.Wire, i.Schema = i.Policy.Wire, i.Policy.Schema
 }
 
 // mayPublish reports whether enough of the lease is left for a publish.
@@ -230,8 +223,8 @@ func (w worker) publishOne(
 type publication struct {
 	worker
 	session context.Context // outlasts the attempt
-	item    *storage.Item
-	owned   storage.Ownership
+	item    *eventstore.Item
+	owned   eventstore.Ownership
 	offers  *relayed.Offers
 }
 

@@ -6,7 +6,7 @@ import (
 	"maps"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // NewRouter returns a Publisher that routes messages by topic. Messages for unlisted topics go to
@@ -75,9 +75,9 @@ func (r batchRouter) PublishBatch(ctx context.Context, batch []*Message) []error
 
 // mayInsist reports whether the publisher of an event's topic may deliver the event to a consumer
 // whose policy overrides the relay's limit on attempts.
-func mayInsist(p Publisher, i *storage.Item) bool {
+func mayInsist(p Publisher, i *eventstore.Item) bool {
 	if r, ok := p.(interface{ of(string) Publisher }); ok {
-		return mayInsist(r.of(messageOf(i).Topic), i)
+		return mayInsist(r.of(eventOf(i).Topic), i)
 	}
 	return relayed.MayInsist(p, i.Type)
 }

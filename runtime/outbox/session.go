@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/internal/runtime/sizing"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // session is a relay's work under one id. Its membership renews the lease and takes shards, its
@@ -25,12 +27,10 @@ type session struct {
 // sessionState is shared by the membership, the reader, the workers and the settler.
 type sessionState struct {
 	id        ID
-	store     storage.Store
-	operator  storage.Operator // the store, or nil if it lacks these methods
-	copier    copyStore        // likewise
+	store     *eventstore.Core
 	discards  discards
 	leftovers leftovers
-	identity  storage.Identity // set by membership.join
+	identity  eventstore.Identity // set by membership.join
 	publisher Publisher
 	guard     *topicGuard
 	config    Config
@@ -69,8 +69,6 @@ func (r *Relay) newSession() (*session, error) {
 		announced: newAnnouncements(), delayed: r.upkeep.delayed, guard: r.guard,
 		shareChanged: make(chan struct{}, 1), inherited: make(chan struct{}, 1),
 	}
-	state.operator, _ = r.store.(storage.Operator)
-	state.copier, _ = r.store.(copyStore)
 	state.payloads = sizing.NewLoader(state.readPayloads)
 	return &session{sessionState: state, members: membership{state}}, nil
 }
@@ -85,7 +83,7 @@ func ledgerConfig(config Config, publisher Publisher) ledger.Config {
 		MinRetryDelay: config.MinRetryDelay, MaxRetryDelay: config.MaxRetryDelay,
 		Workers: min(config.Concurrency, config.MaxInFlight), BatchSize: 1,
 		Report:    func(c ledger.TopicChange) { logTopic(config.Logger, c) },
-		MayInsist: func(i *storage.Item) bool { return mayInsist(publisher, i) },
+		MayInsist: func(i *eventstore.Item) bool { return mayInsist(publisher, i) },
 	}
 	if config.MaxAttempts != Unlimited {
 		c.MaxAttempts = int32(min(config.MaxAttempts, math.MaxInt32))
@@ -133,7 +131,7 @@ func (s *session) run(ctx context.Context, once bool) error {
 	cause := context.Cause(sessionCtx)
 	cancel(nil)
 	members.Wait()
-	if errors.Is(cause, storage.ErrLeaseLost) {
+	if errors.Is(cause, eventstore.ErrLeaseLost) {
 		s.counters.leasesLost.Add(1)
 		s.config.observe(metric.LeasesLost, 1)
 		if ctx.Err() != nil && s.ledger.Figures().InFlight == 0 {

@@ -4,8 +4,9 @@ import (
 	"context"
 	"maps"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/tracing"
 )
 
@@ -15,7 +16,7 @@ func traceEnqueued[E Event](
 	ctx context.Context, events []E, rows []storage.Row, given map[string]string,
 ) {
 	tracer := tracing.Current()
-	if tracer == nil || given[storage.HeaderTraceparent] != Traceparent(ctx) {
+	if tracer == nil || given[eventstore.HeaderTraceparent] != Traceparent(ctx) {
 		return
 	}
 	for i := range rows {
@@ -41,7 +42,7 @@ func tracedHeaders(e Event, encoded []byte, given map[string]string, c tracing.C
 		return []byte(`{"traceparent":"` + c.Traceparent + `"}`) // hex digits need no escaping
 	}
 	o := enqueueOptions{headers: maps.Clone(given)}
-	WithHeader(storage.HeaderTraceparent, c.Traceparent)(&o)
+	WithHeader(eventstore.HeaderTraceparent, c.Traceparent)(&o)
 	if c.Tracestate != "" {
 		WithHeader("tracestate", c.Tracestate)(&o)
 	}

@@ -3,7 +3,7 @@ package outbox
 import (
 	"sync/atomic"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // Stats holds a relay's current state and its counters since NewRelay.
@@ -23,7 +23,7 @@ type Stats struct {
 	Open bool
 
 	// Backlog covers the whole outbox, across all relays. Run updates it every ten seconds.
-	Backlog storage.Backlog
+	Backlog eventstore.Backlog
 	// Topics lists, by name, the topics that are unreachable or have pending events or dead
 	// letters. Run updates the counts every ten seconds, if the generated store supports them.
 	Topics []TopicStats

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // unreachable tells operators which topics the relay cannot reach, through the database.
@@ -18,14 +18,14 @@ type unreachable struct {
 
 // report stores the unreachable topics, for the status command, if they have changed.
 func (u *unreachable) report(ctx context.Context) {
-	p := storage.ReportUnreachableParams{Relay: u.id}
+	p := eventstore.ReportUnreachableParams{Relay: u.id}
 	var names []string
 	var errs []error
 	for _, t := range u.ledger.OpenTopics() {
 		errs = append(errs, t.Err)
 		names = append(names, t.Name)
-		p.Topics = append(p.Topics, storage.UnreachableTopic{
-			Topic: t.Name, For: time.Since(t.Since), Error: storage.ErrorText(t.Err),
+		p.Topics = append(p.Topics, eventstore.UnreachableTopic{
+			Topic: t.Name, For: time.Since(t.Since), Error: eventstore.ErrorText(t.Err),
 		})
 	}
 	if report := env.From(ctx).OnUnreachable; report != nil {

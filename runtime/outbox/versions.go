@@ -13,7 +13,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // The versions of an event are separate rows with one id. A broker accepts each row by itself. A
@@ -50,13 +50,13 @@ func (p publication) sendLaterVersions(ctx context.Context, refusal error) error
 	// A replayed version can be far behind. Finding it is costly, so not every retry looks.
 	from, isDue := p.item.Seq+1, p.item.Attempts >= 2 || rand.N(16) == 0
 	if isDue && isOnlyUnknown(refusal) && p.hasOtherVersions() {
-		for _, e := range slices.Backward(p.findVersions(ctx, storage.StatePending)) {
+		for _, e := range slices.Backward(p.findVersions(ctx, eventstore.StatePending)) {
 			if e.Seq > p.item.Seq {
 				from = e.Seq
 			}
 		}
 	}
-	next, _ := p.store.ReadKeys(ctx, storage.ReadKeysParams{Keys: []storage.KeyRead{{
+	next, _ := p.store.ReadKeys(ctx, eventstore.ReadKeysParams{Keys: []eventstore.KeyRead{{
 		Shard: p.item.Shard, Key: p.item.Key, From: from, To: math.MaxInt64, Limit: maxVersions,
 	}}}) // if this fails, the next attempt reads again
 	// If the attempt timed out, the relay would blame the topic instead of the failed event.
@@ -66,7 +66,6 @@ func (p publication) sendLaterVersions(ctx context.Context, refusal error) error
 		defer cancel()
 	}
 	for _, i := range next.Items {
-		applyPolicy(&i)
 		if !p.isSameEvent(&i) {
 			continue
 		}
@@ -103,10 +102,11 @@ func withPolicyOf(refusal, other error) error {
 
 // isSameEvent reports whether a row can be published as another version of this one. A delayed
 // original must instead wait for its correction.
-func (p publication) isSameEvent(i *storage.Item) bool {
-	return i.ID == p.item.ID && i.OnlyFor == p.item.OnlyFor && i.ReplayID == p.item.ReplayID &&
+func (p publication) isSameEvent(i *eventstore.Item) bool {
+	return i.ID == p.item.ID && i.Policy.OnlyFor == p.item.Policy.OnlyFor &&
+		i.Policy.ReplayID == p.item.Policy.ReplayID &&
 		!i.Policy.Discarded && i.Fault() == nil &&
-		!relayed.TimesOf(messageOf(p.item)).Overtook(relayed.TimesOf(messageOf(i)))
+		!timesOf(p.item).Overtook(timesOf(i))
 }
 
 // isOnlyUnknown reports whether the consumers that refused a version merely do not know it.
@@ -133,7 +133,7 @@ func (p publication) followAbandonedVersion(ctx context.Context, refusal error) 
 			"id", p.item.ID, "type", p.item.TypeName())
 		return nil
 	}
-	for _, e := range p.findVersions(ctx, storage.StateDead) {
+	for _, e := range p.findVersions(ctx, eventstore.StateDead) {
 		if e.Version != p.item.Version &&
 			(isOnlyUnknown(refusal) || !p.wasReplayedAfter(ctx, e.Replays)) {
 			return Permanent(fmt.Errorf("%v; version %d of the event is a dead letter",
@@ -144,21 +144,20 @@ func (p publication) followAbandonedVersion(ctx context.Context, refusal error) 
 }
 
 // findVersions returns the event's rows in a state. If it fails, the next attempt looks again.
-func (p publication) findVersions(ctx context.Context, state storage.State) []storage.EventStatus {
-	if p.operator == nil {
-		return nil
-	}
-	q := storage.FindEventsParams{State: state, Limit: maxVersions}
+func (p publication) findVersions(
+	ctx context.Context, state eventstore.State,
+) []eventstore.EventStatus {
+	q := eventstore.FindEventsParams{State: state, Limit: maxVersions}
 	q.Filter.IDs = []ID{p.item.ID}
-	r, _ := p.operator.FindEvents(ctx, q)
+	r, _ := p.store.FindEvents(ctx, q)
 	return r.Events
 }
 
 // wasReplayedAfter reports whether an operator has replayed this row more than the given number of
 // times, and so has given it fresh attempts without its other version.
 func (p publication) wasReplayedAfter(ctx context.Context, replays int32) bool {
-	all, own := p.findVersions(ctx, storage.StatePending), p.item.Version
-	all = slices.DeleteFunc(all, func(e storage.EventStatus) bool { return e.Version != own })
+	all, own := p.findVersions(ctx, eventstore.StatePending), p.item.Version
+	all = slices.DeleteFunc(all, func(e eventstore.EventStatus) bool { return e.Version != own })
 	return len(all) == 0 || all[0].Replays > replays
 }
 
@@ -178,7 +177,7 @@ type discardedRow struct {
 	at      time.Time
 }
 
-func (d *discards) add(rows []*storage.Item) {
+func (d *discards) add(rows []*eventstore.Item) {
 	if len(rows) == 0 {
 		return
 	}
@@ -194,9 +193,14 @@ func (d *discards) add(rows []*storage.Item) {
 	}
 }
 
-func (d *discards) hasOtherVersion(i *storage.Item) bool {
+func (d *discards) hasOtherVersion(i *eventstore.Item) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	r, ok := d.rows[i.ID]
 	return ok && r.version != i.Version && time.Since(r.at) <= discardMemory
+}
+
+func timesOf(i *eventstore.Item) relayed.Times {
+	m := eventOf(i)
+	return relayed.TimesOf(m.Headers, m.CreatedAt)
 }

@@ -5,7 +5,8 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // InTx returns the test's context, with tx as the transaction that store.Atomically joins. Pass it
@@ -13,8 +14,8 @@ import (
 func InTx[Tx any](t testing.TB, store Store[Tx], tx Tx) context.Context {
 	own := new(enclosing.Tx)
 	own.Open(tx)
-	t.Cleanup(enclosing.Watch(store.Doorbell(), t.Log))
-	return own.Context(t.Context(), enclosing.Handler{Store: store.Doorbell()})
+	t.Cleanup(enclosing.Watch(parts.Of(store).Instance, t.Log))
+	return own.Context(t.Context(), enclosing.Handler{Store: parts.Of(store).Instance})
 }
 
 // FailOnTransactionWarnings fails the test if one of the store's handlers, or a function passed to
@@ -26,7 +27,7 @@ func InTx[Tx any](t testing.TB, store Store[Tx], tx Tx) context.Context {
 // Without this call, InTx, TestConsumer, TestSet and jobstest.Drain only log such warnings.
 func FailOnTransactionWarnings(t testing.TB, store storage.Store) {
 	wants := func(message string) bool { return message != enclosing.SeparateEnqueue }
-	t.Cleanup(enclosing.WatchSome(store.Doorbell(), wants, t.Error))
+	t.Cleanup(enclosing.WatchSome(parts.Of(store).Instance, wants, t.Error))
 }
 
 // FailOnSeparateEnqueues fails the test if one of the store's handlers, or a function passed to its
@@ -34,5 +35,5 @@ func FailOnTransactionWarnings(t testing.TB, store storage.Store) {
 // enqueue fails in any case, but a handler may ignore its error.
 func FailOnSeparateEnqueues(t testing.TB, store storage.Store) {
 	wants := func(message string) bool { return message == enclosing.SeparateEnqueue }
-	t.Cleanup(enclosing.WatchSome(store.Doorbell(), wants, t.Error))
+	t.Cleanup(enclosing.WatchSome(parts.Of(store).Instance, wants, t.Error))
 }

@@ -9,9 +9,10 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Consumer describes a consumer under test. It needs exclusive use of its database.
@@ -46,7 +47,7 @@ func TestConsumer[Tx any](t *testing.T, open func(t *testing.T) Consumer[Tx]) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := open(t)
-			defer enclosing.Watch(c.Store.Doorbell(), t.Log)()
+			defer enclosing.Watch(parts.Of(c.Store).Instance, t.Log)()
 			check(c, t)
 		})
 	}

@@ -6,16 +6,20 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/convert"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
 // Store is an outbox with transactions of type Tx. Generated stores and MemStore implement it.
 type Store[Tx any] interface {
 	storage.Store
-	ListEnqueued(ctx context.Context, tx Tx, p storage.ListEnqueuedParams) (
-		storage.ListEnqueuedResult, error)
+	// Transact runs f in a transaction, which commits if f returns nil.
+	Transact(ctx context.Context, f func(tx Tx) error) error
 }
 
 // newest is how many events are looked at to find those of a transaction.
@@ -102,11 +106,15 @@ func RequirePublished(
 	return got
 }
 
-func listEnqueued[Tx any](t testing.TB, store Store[Tx], tx Tx) []outbox.Message {
+func listEnqueued(t testing.TB, store storage.Store, tx any) []outbox.Message {
 	t.Helper()
-	r, err := store.ListEnqueued(t.Context(), tx, storage.ListEnqueuedParams{Newest: newest})
+	if own, ok := tx.(*MemTx); ok {
+		tx = own.tx
+	}
+	p := eventstore.ListEnqueuedParams{Newest: newest}
+	r, err := parts.Of(store).Lister.ListEnqueued(t.Context(), tx, p)
 	if err != nil {
 		t.Fatalf("outboxtest: %v", err)
 	}
-	return r.Messages
+	return convert.Map(r.Messages, consumerstore.MessageOf)
 }

@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/internal/memstore"
 )
 
 // Message returns the message that a broker would deliver for e. It has a new id unless
@@ -25,7 +26,7 @@ func Message(t testing.TB, e outbox.Event, opts ...outbox.EnqueueOption) *outbox
 	if err != nil {
 		t.Fatalf("outboxtest: %v", err)
 	}
-	return &m
+	return new(consumerstore.MessageOf(m))
 }
 
 // ContextOf returns ctx with the headers of m, for a handler that the test calls directly. An inbox

@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/internal/memstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Recording holds what a store without a database has been asked to write.
@@ -28,7 +30,7 @@ type Recording struct {
 func WithoutDatabase[Tx any](t testing.TB, store Store[Tx]) *Recording {
 	tx, _ := enclosing.RecordingPgxTx.(Tx) // on database/sql, a nil pointer
 	recorder := &enclosing.Recorder{Tx: tx}
-	t.Cleanup(recorder.Register(store.Doorbell()))
+	t.Cleanup(recorder.Register(parts.Of(store).Instance))
 	return &Recording{t, InTx(t, store, tx), recorder}
 }
 
@@ -45,7 +47,7 @@ func (r *Recording) RequireEnqueued(want ...outbox.Event) []outbox.Message {
 		if err != nil {
 			r.t.Fatalf("outboxtest: %v", err)
 		}
-		all = append(all, m)
+		all = append(all, consumerstore.MessageOf(m))
 	}
 	e := expect(r.t, want)
 	got, others := e.split(all)

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -16,8 +16,8 @@ import (
 // results. The later messages of a failed one's key are not applied, and get inbox.ErrHeld.
 func DeliverSet(
 	ctx context.Context, h inbox.Handler, messages ...*outbox.Message,
-) []inboxstore.Result {
-	results := make([]inboxstore.Result, len(messages))
+) []inbox.Result {
+	results := make([]inbox.Result, len(messages))
 	var pending []int
 	for n := range messages {
 		pending, results[n].Err = append(pending, n), inbox.ErrHeld
@@ -56,7 +56,7 @@ func TestSet[Tx any](t testing.TB, open func() Consumer[Tx]) {
 		t.Fatalf("outboxtest: Consumer.Set has %d messages; give it from 2 to the consumer's "+
 			"set size, which is %d", len(together.Set), together.Inbox.Config().Set)
 	}
-	defer enclosing.Watch(together.Store.Doorbell(), t.Log)()
+	defer enclosing.Watch(parts.Of(together.Store).Instance, t.Log)()
 	singleCauses, setCauses := singly.watchCauses(t), together.watchCauses(t)
 	for _, m := range singly.Set {
 		if outcome, err := singly.Inbox.Handle(t.Context(), m); outcome != inbox.OutcomeApplied {

@@ -8,23 +8,20 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/logs"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/health"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
-// Store is the interface that generated stores implement.
-type Store interface {
-	storage.Store
-	storage.Operator
-}
+// Store is any generated store, or a wrapper that embeds one.
+type Store interface{ storage.Operator }
 
 // Config describes a service. It needs Handlers, and either Store or Stores.
 type Config struct {
@@ -142,7 +139,7 @@ func (c Config) Topology() transport.Topology {
 			continue
 		}
 		t.Topics = append(t.Topics, e.Topic)
-		if store := contract.Of(c.Store).Capture; store != nil && e.Captured {
+		if store := parts.Of(c.Store).Capture; store != nil && e.Captured {
 			t.HeartbeatTopic = store.HeartbeatTopic()
 		}
 	}

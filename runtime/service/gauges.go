@@ -9,6 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 )
@@ -18,7 +19,7 @@ import (
 type monitor struct {
 	*Service
 	gauges
-	store    Store
+	store    *parts.Store
 	reader   *survey.Reader
 	measured *survey.Monitored
 	// isHome is false for a store that is rarely measured, which may not have seen a worker yet.
@@ -26,7 +27,7 @@ type monitor struct {
 }
 
 // newMonitor returns a monitor whose slow counts may continue until ctx ends.
-func (s *Service) newMonitor(ctx context.Context, store Store, o metrics.Observer) *monitor {
+func (s *Service) newMonitor(ctx context.Context, store *parts.Store, o metrics.Observer) *monitor {
 	m := &monitor{
 		Service: s, store: store, reader: survey.NewReader(store, s.config.handledConsumers()),
 		gauges:   gauges{observer: o, series: map[string]*gauge{}},

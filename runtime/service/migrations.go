@@ -13,7 +13,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -25,13 +26,13 @@ func (s *Service) waitForMigrations(ctx context.Context) error {
 		return nil
 	}
 	defer s.config.Health.Starting("waiting for migrations")()
-	temporary := func(err error) bool { return !errors.Is(err, storage.ErrImitation) }
+	temporary := func(err error) bool { return !errors.Is(err, eventstore.ErrImitation) }
 	return s.waitFor(ctx, "migrations", temporary, within(databaseTimeout, s.checkMigrations))
 }
 
 func (s *Service) checkMigrations(ctx context.Context) error {
 	if pending := s.config.CheckMigrations(ctx); pending != nil {
-		return cmp.Or(storage.CheckServer(ctx, s.config.Store), pending)
+		return cmp.Or(eventstore.CheckServer(ctx, parts.Of(s.config.Store)), pending)
 	}
 	return nil
 }
@@ -55,7 +56,7 @@ func GooseCheck(db *sql.DB, table string, files fs.FS) func(context.Context) err
 			return fmt.Errorf("cannot read %s: %w; behind a pooler, "+
 				"add default_query_exec_mode=exec to the database's URL", table, err)
 		case handlertx.IsDenied(err), isMissingTable(err):
-			return storage.MigrateAdvice{Err: fmt.Errorf("cannot read %s: %w", table, err),
+			return eventstore.MigrateAdvice{Err: fmt.Errorf("cannot read %s: %w", table, err),
 				Rest: ", and let this user read the table"}
 		case err != nil:
 			return fmt.Errorf("cannot read %s: %w", table, err)
@@ -68,7 +69,7 @@ func GooseCheck(db *sql.DB, table string, files fs.FS) func(context.Context) err
 			}
 			if version, err := strconv.ParseInt(match[1], 10, 64); err == nil && !applied[version] {
 				missing := fmt.Errorf("%w: %s", outbox.ErrMigrationMissing, e.Name())
-				return storage.MigrateAdvice{Err: missing}
+				return eventstore.MigrateAdvice{Err: missing}
 			}
 			found = true
 		}

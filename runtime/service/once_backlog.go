@@ -7,9 +7,9 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
@@ -47,7 +47,7 @@ func (s *Service) readBacklog(ctx context.Context) (b backlog) {
 	read := func(ctx context.Context, store Store) error {
 		ctx, cancel := context.WithTimeout(ctx, databaseTimeout)
 		defer cancel()
-		return b.readStore(ctx, store, s.runs("relay"))
+		return b.readStore(ctx, parts.Of(store), s.runs("relay"))
 	}
 	if s.stores == nil {
 		b.addError(read(ctx, s.config.RelayStore))
@@ -77,7 +77,7 @@ func (s *Service) readBacklog(ctx context.Context) (b backlog) {
 	return b
 }
 
-func (b *backlog) readStore(ctx context.Context, store Store, relays bool) error {
+func (b *backlog) readStore(ctx context.Context, store *parts.Store, relays bool) error {
 	now, err := operation.NowInService(ctx, store, func(error) {})
 	if err != nil {
 		return err
@@ -85,9 +85,9 @@ func (b *backlog) readStore(ctx context.Context, store Store, relays bool) error
 	reader, s := survey.NewReader(store, b.consumers), &survey.Survey{Now: now, Limit: survey.Limit}
 	if relays {
 		// The counts do not say whether a delayed event is due.
-		_, err := store.EnqueueDue(ctx, storage.EnqueueDueParams{Limit: 1})
+		_, err := store.EnqueueDue(ctx, eventstore.EnqueueDueParams{Limit: 1})
 		b.addError(err)
-		b.addError(reader.ReadOutbox(ctx, s, storage.StatePending, storage.StateDead))
+		b.addError(reader.ReadOutbox(ctx, s, eventstore.StatePending, eventstore.StateDead))
 	}
 	for _, t := range s.Topics {
 		// Any number of events can wait behind a held key. Progress shows whether others are due.
@@ -120,11 +120,12 @@ func (b *backlog) addQueues(s *survey.Survey) {
 	}
 }
 
-func (b *backlog) addConsumer(ctx context.Context, store Store, c survey.Consumer) {
+func (b *backlog) addConsumer(ctx context.Context, store *parts.Store, c survey.Consumer) {
 	due := slices.ContainsFunc(c.Replays,
 		func(r survey.PendingReplay) bool { return r.Cause == nil })
-	if lister := contract.Of(store).Holds; lister != nil && c.Waiting.Count > 0 {
-		first, err := lister.ListHolds(ctx, inboxstore.ListHoldsParams{Consumer: c.Name, Limit: 1})
+	if lister := store.Inbox; lister != nil && c.Waiting.Count > 0 {
+		first, err := lister.ListHolds(ctx,
+			consumerstore.ListHoldsParams{Consumer: c.Name, Limit: 1})
 		b.addError(err)
 		due = due || len(first.Holds) > 0 && first.Holds[0].Due
 	}

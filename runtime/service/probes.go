@@ -10,18 +10,22 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 )
 
 // Probes returns a handler for /healthz, /readyz and, if Config.Metrics serves it, /metrics. It has
 // no authentication. /readyz/serve is ready once the endpoints are, even if the broker is down.
 // Without the serve role, or on the local and webhook transports, it is the same as /readyz.
 func (s *Service) Probes() http.Handler {
-	var store storage.Operator = s.config.RelayStore
-	if s.stores != nil {
-		store = anyStore{set: s.stores}
-	} else if !s.runs("relay") && !s.runs("consume") {
-		store = withoutOutbox{store}
+	store := &parts.Store{} // the probes call only Inspect
+	switch {
+	case s.stores != nil:
+		store.Operator = anyStore{set: s.stores}
+	case !s.runs("relay") && !s.runs("consume"):
+		store.Operator = withoutOutbox{parts.Of(s.config.RelayStore)}
+	default:
+		store = parts.Of(s.config.RelayStore)
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", s.serveLiveness)
@@ -48,15 +52,15 @@ func (s *Service) isBrokerless() bool {
 }
 
 // withoutOutbox is the store of a worker or an endpoint server, which need not read events.
-type withoutOutbox struct{ storage.Operator }
+type withoutOutbox struct{ eventstore.Operator }
 
 // outboxTable matches the table's name, with any prefix, at the end of a driver's error.
 var outboxTable = regexp.MustCompile(`table \w*outbox( \(.*\))?$`)
 
 // Inspect ignores a missing grant on outbox, which a store reports after its other checks.
 func (s withoutOutbox) Inspect(
-	ctx context.Context, p storage.InspectParams,
-) (storage.InspectResult, error) {
+	ctx context.Context, p eventstore.InspectParams,
+) (eventstore.InspectResult, error) {
 	r, err := s.Operator.Inspect(ctx, p)
 	if handlertx.IsDenied(err) && outboxTable.MatchString(err.Error()) {
 		return r, nil

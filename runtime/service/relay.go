@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
@@ -44,10 +44,11 @@ func (s *Service) relay(ctx context.Context, started func()) error {
 	if err != nil {
 		return err
 	}
-	if from, to := c.Store.Doorbell(), c.RelayStore.Doorbell(); from != to {
+	if from, to := parts.Of(c.Store).Doorbell, parts.Of(c.RelayStore).Doorbell; from != to {
 		s.background.Go(func() { forwardRings(ctx, from, to) })
 	}
-	if store := contract.Of(c.Store).Reconcile; store != nil && s.config.Relay.Observer != nil {
+	if store := declared.Reconciler(parts.Of(c.Store)); store != nil &&
+		s.config.Relay.Observer != nil {
 		config := reconcile.Config{Observer: c.Relay.Observer, Logger: c.Relay.Logger}
 		s.background.Go(func() { reconcile.Monitor(ctx, store, config) })
 	}
@@ -58,15 +59,15 @@ func (s *Service) relay(ctx context.Context, started func()) error {
 
 // forwardRings lets enqueues on one store wake a relay that uses another. Wrapping the store
 // instead would hide its optional interfaces.
-func forwardRings(ctx context.Context, from, to *storage.Doorbell) {
+func forwardRings(ctx context.Context, from, to *doorbell.Bell) {
 	box := doorbell.NewMailbox()
-	defer (*doorbell.Bell)(from).Subscribe(box)()
+	defer from.Subscribe(box)()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-box.C:
-			(*doorbell.Bell)(to).Ring(box.Take())
+			to.Ring(box.Take())
 		}
 	}
 }

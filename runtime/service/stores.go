@@ -9,7 +9,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/internal/runtime/multistore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -31,7 +32,7 @@ func (s *Service) UseStore(
 		return fmt.Errorf("service: %w", err)
 	}
 	defer done()
-	return f(ctx, st.Handle.Store)
+	return f(ctx, st.Handle.Opened.Store)
 }
 
 // useStores prepares a service with Config.Stores, whose consumers become routers.
@@ -138,7 +139,7 @@ func (s *Service) measurerOf(
 	if s.exporter == nil {
 		return nil
 	}
-	m := s.newMonitor(ctx, st.Handle.Store, st.Observer())
+	m := s.newMonitor(ctx, parts.Of(st.Handle.Opened.Store), st.Observer())
 	m.measured = &st.Monitored
 	m.isHome = func() bool { home, _ := s.stores.Home(); return home == st }
 	return func(ctx context.Context) error {
@@ -159,12 +160,14 @@ func (s *Service) measureStores(context.Context) error {
 
 // anyStore passes the readiness probe while any store takes work.
 type anyStore struct {
-	storage.Operator // nil, since the probe calls only Inspect
-	set              *multistore.Set
+	eventstore.Operator // nil, since the probe calls only Inspect
+	set                 *multistore.Set
 }
 
-func (a anyStore) Inspect(context.Context, storage.InspectParams) (storage.InspectResult, error) {
-	return storage.InspectResult{}, a.check()
+func (a anyStore) Inspect(
+	context.Context, eventstore.InspectParams,
+) (eventstore.InspectResult, error) {
+	return eventstore.InspectResult{}, a.check()
 }
 
 func (a anyStore) check() error {

@@ -9,7 +9,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/durability"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 )
@@ -48,7 +48,7 @@ func (s *Service) startTelemetry(ctx context.Context) (_ context.Context, flush 
 	if s.observer = s.exporter; s.exporter != nil {
 		s.zeroCounters(s.exporter)
 	}
-	store, ok := s.config.RelayStore.(storage.ProcessStore)
+	store, ok := s.config.RelayStore.(eventstore.ProcessStore)
 	if s.stores != nil {
 		store, ok = s.stores, true
 	}
@@ -85,7 +85,7 @@ func (s *Service) startTelemetry(ctx context.Context) (_ context.Context, flush 
 func (s *Service) zeroCounters(o metrics.Observer) {
 	for _, t := range s.config.Handlers.Types {
 		for _, m := range []*metrics.Metric{metric.Published, metric.Retried, metric.Dead} {
-			o.Observe(m.With(0, t.Topic, storage.TypeName(t.Name, t.Version)))
+			o.Observe(m.With(0, t.Topic, eventstore.TypeName(t.Name, t.Version)))
 		}
 	}
 	for _, q := range s.config.Handlers.Queues {

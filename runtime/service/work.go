@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -26,8 +26,8 @@ func (s *Service) workRole() (role, error) {
 	if s.stores != nil {
 		return s.workStoresRole()
 	}
-	store, ok := s.config.Store.(operation.JobStore)
-	if !ok {
+	store := parts.Of(s.config.Store)
+	if store.Jobs == nil {
 		return nil, errors.New("work: the service has no jobs")
 	}
 	queues, err := s.selectedQueues(s.config.Handlers)
@@ -37,7 +37,7 @@ func (s *Service) workRole() (role, error) {
 			err = s.waitFor(ctx, "the job tables", func(err error) bool {
 				return !errors.Is(err, outbox.ErrUnusable) ||
 					errors.Is(err, outbox.ErrMigrationMissing)
-			}, within(databaseTimeout, store.JobStore().Check))
+			}, within(databaseTimeout, store.Jobs.Check))
 		}
 		if err != nil {
 			return unlessStopped(ctx, err)

@@ -24,10 +24,10 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/connbudget"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/mysqlwatch"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/login/mysqllogin"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
 
@@ -110,10 +110,7 @@ type Database struct {
 // Opened is the result of Config.Open. Store and Handlers are required.
 type Opened struct {
 	// Store is the result of the generated NewStore.
-	Store interface {
-		storage.Store
-		storage.Operator
-	}
+	Store storage.Operator
 	// Handlers is the result of the generated Handlers.Bind for Store.
 	Handlers binding.Set
 	// CheckMigrations is like service.Config.CheckMigrations, but holds back only this store.

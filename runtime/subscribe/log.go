@@ -5,11 +5,10 @@ import (
 	"log/slog"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/internal/runtime/incoming"
 	"github.com/outboxgen/outboxgen/internal/runtime/logs"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -18,7 +17,7 @@ import (
 // omitted unless a catalogue has checked that it is not personal data.
 func (s *Subscriber) withOrigin(log *slog.Logger, m *outbox.Message) *slog.Logger {
 	var key string
-	if h, ok := s.handler.(inboxstore.Maintained); ok && s.config.Adopt == nil {
+	if h, ok := s.handler.(inbox.Maintained); ok && s.config.Adopt == nil {
 		c := h.Config()
 		formats, _ := s.reader.Formats(m.Topic)
 		foreign := slices.ContainsFunc(formats, func(f incoming.Format) bool { return f.External })
@@ -30,13 +29,13 @@ func (s *Subscriber) withOrigin(log *slog.Logger, m *outbox.Message) *slog.Logge
 	if s.consumer != "" {
 		log = log.With("consumer", s.consumer)
 	}
-	return log.With(logs.Origin(key, m.Headers[storage.HeaderTraceparent])...)
+	return log.With(logs.Origin(key, m.Headers[eventstore.HeaderTraceparent])...)
 }
 
 // logIgnored logs why a message was ignored, once per type and reason.
 func (s *Subscriber) logIgnored(ctx context.Context, m *outbox.Message) {
 	var consumer inbox.Config
-	if h, ok := s.handler.(inboxstore.Maintained); ok {
+	if h, ok := s.handler.(inbox.Maintained); ok {
 		consumer = h.Config()
 	}
 	since, level := consumer.Since, slog.LevelInfo
@@ -63,5 +62,5 @@ func (s *Subscriber) logIgnored(ctx context.Context, m *outbox.Message) {
 // logOf returns a logger that names an event and its propagated headers. That costs enough to be
 // avoided when all goes well.
 func (s *Subscriber) logOf(m *outbox.Message) *slog.Logger {
-	return delivery.LoggerOf(s.config.Logger, s.handler, m)
+	return declared.LoggerOf(s.config.Logger, s.handler, m)
 }

@@ -20,9 +20,7 @@ import (
 // sender keeps key order and retries failures, so there is no Source or Receipt.
 //
 // While the consumer is paused, Pushed refuses the consumer's events and stops its replays.
-type Pushed = broker.PushedSubscriber[*Delivery]
-
-type pushed struct {
+type Pushed struct {
 	s               *Subscriber
 	gate            *pausing.Gate
 	accepting, work context.Context
@@ -34,26 +32,26 @@ type pushed struct {
 }
 
 // NewPushed returns a subscriber that accepts deliveries at once, or an error if config is invalid.
-func NewPushed(handler inbox.Handler, config Config) (Pushed, error) {
+func NewPushed(handler inbox.Handler, config Config) (*Pushed, error) {
 	s, err := New(nil, handler, config)
 	if err != nil {
 		return nil, err
 	}
-	p := &pushed{s: s, gate: pausing.New(handler), values: context.Background()}
+	p := &Pushed{s: s, gate: pausing.New(handler), values: context.Background()}
 	p.accepting, p.stop = context.WithCancelCause(context.Background())
 	p.work, p.abort = context.WithCancelCause(context.Background())
 	return p, nil
 }
 
 // Stats returns the delivery counts so far.
-func (p *pushed) Stats() Stats { return p.s.Stats() }
+func (p *Pushed) Stats() Stats { return p.s.Stats() }
 
 // Paused reports whether the consumer is paused, and its running handlers have returned.
-func (p *pushed) Paused() bool { return p.gate.Stopped() }
+func (p *Pushed) Paused() bool { return p.gate.Stopped() }
 
 // Run maintains the inbox until ctx is done or the inbox reports outbox.ErrUnusable, which it
 // returns. It then refuses deliveries for good, and waits for the running ones.
-func (p *pushed) Run(ctx context.Context) error {
+func (p *Pushed) Run(ctx context.Context) error {
 	maintaining, endUpkeep := context.WithCancel(context.WithoutCancel(ctx))
 	var upkeep sync.WaitGroup
 	upkeep.Go(func() {
@@ -82,7 +80,7 @@ func (p *pushed) Run(ctx context.Context) error {
 // Deliver handles d, and returns nil if it may be acknowledged. Otherwise it suggests a delay.
 // Cancelling ctx ends the wait for a free handler, but not the handler itself, whose context has
 // the values of both ctx and the argument of Run.
-func (p *pushed) Deliver(ctx context.Context, d *Delivery) (retry time.Duration, err error) {
+func (p *Pushed) Deliver(ctx context.Context, d *Delivery) (retry time.Duration, err error) {
 	if !p.s.waiters.take(p.s.slots, p.accepting.Done(), ctx.Done()) {
 		return 0, broker.ErrStopped
 	}
@@ -132,13 +130,13 @@ func (p *pushed) Deliver(ctx context.Context, d *Delivery) (retry time.Duration,
 
 // mustAnswer reports whether a message that has only waited goes back to its sender. A relay soon
 // repeats the message. A third party may never do so, so its message waits for one HandleTimeout.
-func (p *pushed) mustAnswer(d *Delivery) bool {
+func (p *Pushed) mustAnswer(d *Delivery) bool {
 	isThirdParty := d.Message.Attributes[external.TopicIs] == external.Verified
 	return !isThirdParty || time.Since(d.began) >= p.s.config.HandleTimeout
 }
 
 // enter registers a running delivery, unless the subscriber is stopping.
-func (p *pushed) enter() (values context.Context, ok bool) {
+func (p *Pushed) enter() (values context.Context, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	ok = p.accepting.Err() == nil && p.values.Err() == nil

@@ -34,7 +34,8 @@ func (l *lanes) noteResult(at *lane, delay time.Duration) {
 		at.awaited = append(at.awaited, &awaited{
 			sequence: done.Sequence, topic: done.Topic, id: done.Message.ID, size: done.size,
 			until: time.Now().Add(delay + l.ackWait),
-			log:   done.log, isExcused: done.isExcused, times: relayed.TimesOf(done.Message),
+			log:   done.log, isExcused: done.isExcused,
+			times: relayed.TimesOf(done.Message.Headers, done.Message.CreatedAt),
 		})
 		return
 	}

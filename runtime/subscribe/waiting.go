@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -22,10 +22,10 @@ const (
 	maxStoredMessages, maxStoredBytes = 100, 1 << 20
 )
 
-func (s *Subscriber) newRetrier() inboxstore.Retrier {
+func (s *Subscriber) newRetrier() *inbox.Retrier {
 	source, ok := s.source.(broker.TopicSource)
 	kept := max(1, s.config.Concurrency/8) // for new messages, since all retries may hang
-	return inbox.NewRetrier(s.handler, inboxstore.RetryConfig{
+	return inbox.NewRetrier(s.handler, inbox.RetryConfig{
 		Attempt: s.retryStored, Replay: s.replay, Logger: s.config.Logger,
 		Concurrency: s.config.Concurrency - kept, Slots: s.slots,
 		MaxMessages: int64(s.config.MaxWaiting), MaxBytes: s.config.MaxWaitingBytes,
@@ -50,7 +50,7 @@ func (s *Subscriber) shouldStore(l *lanes, d *Delivery, cause error, wait time.D
 	}
 	if d.Err != nil { // a retry from the database would not know what is wrong with the message
 		return errors.Is(cause, inbox.ErrBlocked) &&
-			!delivery.PolicyOfFailure(s.handler, cause).Blocks
+			!declared.PolicyOfFailure(s.handler, cause).Blocks
 	}
 	if m, ok := d.Receipt.(*held); ok && d.Attempt > 1 && m.holder.room() <= 0 {
 		return true
@@ -145,7 +145,7 @@ func (l *lanes) hasStored(d *Delivery) bool {
 	return l.byKey[laneOf(d)].hasStored
 }
 
-// retryStored implements inboxstore.RetryConfig.Attempt.
+// retryStored implements inbox.RetryConfig.Attempt.
 func (s *Subscriber) retryStored(
 	ctx context.Context, m *outbox.Message, n int,
 ) (inbox.Outcome, time.Duration, error) {
@@ -164,7 +164,7 @@ func (s *Subscriber) retryStored(
 	return outcome, f.delay, err
 }
 
-// replay implements inboxstore.RetryConfig.Replay.
+// replay implements inbox.RetryConfig.Replay.
 func (s *Subscriber) replay(
 	ctx context.Context, h inbox.Handler, m *outbox.Message,
 ) (inbox.Outcome, error) {

@@ -6,11 +6,15 @@ import (
 	"bytes"
 	"io/fs"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store"
 	"github.com/outboxgen/outboxgen/templates"
 )
 
 // Templates has the files of package templates.
 var Templates = Text{templates.FS}
+
+// Queries has the SQL of the runtime's store.
+var Queries = Text{store.Queries}
 
 // Text is a file system of text files. Only ReadFile changes their line endings, which suffices for
 // fs.ReadFile and for parsing templates.

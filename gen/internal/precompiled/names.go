@@ -19,8 +19,8 @@ func withPlaceholders(db catalogue.Database) catalogue.Database {
 	return db
 }
 
-// databaseWith returns a database that has placeholder names and the given optional features.
-func databaseWith(engine string, features tables.Features) catalogue.Database {
+// DatabaseWith returns a database that has placeholder names and the given optional features.
+func DatabaseWith(engine string, features tables.Features) catalogue.Database {
 	db := catalogue.Database{Engine: engine, Erasable: true}
 	db.Keep(catalogue.FeatureOutbox)
 	db.Keep(catalogue.FeatureStores)
@@ -32,13 +32,13 @@ func databaseWith(engine string, features tables.Features) catalogue.Database {
 	return withPlaceholders(db)
 }
 
-// polled has every feature of a store whose relay polls.
-const polled = tables.Debezium - 1
+// Polled has every feature of a store whose relay polls.
+const Polled = tables.Debezium - 1
 
-// allFeatures returns the features that an engine supports. Every smaller number is a subset.
-func allFeatures(engine string) tables.Features {
+// AllFeatures returns the features that an engine supports. Every smaller number is a subset.
+func AllFeatures(engine string) tables.Features {
 	if engine == "postgresql" {
-		return polled | tables.Debezium
+		return Polled | tables.Debezium
 	}
-	return polled
+	return Polled
 }

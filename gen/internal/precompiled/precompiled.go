@@ -7,8 +7,7 @@
 //	head                the start of queries.sql.go, with every import that it may need
 //	query/NAME/HASH     the declarations for a query whose SQL has that hash
 //
-// All other statements are compiled into the packages of internal/runtime/store/tables; see
-// [BuildLibrary].
+// Command querygen compiles the statements of the runtime's store.
 package precompiled
 
 import (

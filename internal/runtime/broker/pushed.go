@@ -1,9 +1,7 @@
 package broker
 
 import (
-	"context"
 	"errors"
-	"time"
 )
 
 // Pushed is a subscriber without a broker. Stopping it would not pause its consumer, because one
@@ -16,15 +14,6 @@ type SelfPausing interface {
 	CanPause() bool
 	// Stopped reports whether the consumer is paused, and its running handlers have returned.
 	Stopped() bool
-}
-
-// PushedSubscriber is subscribe.Pushed, whose Delivery is *subscribe.Delivery. The methods are
-// described where that package implements them.
-type PushedSubscriber[Delivery any] interface {
-	Run(ctx context.Context) error
-	Deliver(ctx context.Context, d Delivery) (retry time.Duration, err error)
-	Paused() bool
-	Stats() Stats
 }
 
 // ErrStopped reports that a pushed delivery was not handled because the subscriber is shutting down

@@ -13,7 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 const (
@@ -148,10 +149,10 @@ func (c *Census) Partial() bool {
 	return false
 }
 
-// Backlog is Count for storage.Store.CountBacklog. Delayed events raise no alert, so they alone do
-// not cause a full count.
+// Backlog is Count for eventstore.Relay.CountBacklog. Delayed events raise no alert, so they alone
+// do not cause a full count.
 func (c *Census) Backlog(
-	ctx context.Context, store storage.Store, limit int,
+	ctx context.Context, store eventstore.Relay, limit int,
 ) (storage.CountBacklogResult, error) {
 	return Count(ctx, c, "events", limit,
 		func(ctx context.Context, limit int) (storage.CountBacklogResult, int, error) {

@@ -3,59 +3,14 @@ package delivery
 import (
 	"errors"
 	"log/slog"
-	"slices"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/logs"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // This file passes what a consumer has declared, such as its failure policy, from its inbox
 // to the subscriber or sender that retries its messages.
-
-// DeclaredLimits returns a consumer's policy without its backoff. The backoff applies only if the
-// message is to blame for a failure, so that a short outage of the database does not cause a long
-// delay.
-func DeclaredLimits(c *inboxstore.Config) relayed.Policy {
-	return relayed.Policy{
-		Blocks: c.OnFailure == inboxstore.PolicyBlock, HasLimit: c.MaxAttempts > 0, Retries: true,
-	}
-}
-
-// configured is a handler that is or embeds an inbox.
-type configured interface{ Config() inboxstore.Config }
-
-// PolicyOfHandler returns the Limits of a handler that is or embeds an inbox, or else the zero
-// policy.
-func PolicyOfHandler(handler any) relayed.Policy {
-	h, ok := handler.(configured)
-	if !ok {
-		return relayed.Policy{}
-	}
-	config := h.Config()
-	return DeclaredLimits(&config)
-}
-
-// Propagated returns the names of the headers that a consumer takes from m. It takes none from an
-// external event, because its sender could name any tenant.
-func Propagated(c *inboxstore.Config, m *storage.Message) []string {
-	isExternal := func(f inboxstore.Format) bool { return f.External && f.Event == m.TypeName() }
-	if len(c.Propagate) == 0 || slices.ContainsFunc(c.Formats, isExternal) {
-		return nil
-	}
-	return c.Propagate
-}
-
-// LoggerOf returns the logger for a handler's lines about m, which names the event and its headers.
-func LoggerOf(log *slog.Logger, handler any, m *storage.Message) *slog.Logger {
-	var names []string
-	if h, ok := handler.(configured); ok {
-		config := h.Config()
-		names = Propagated(&config, m)
-	}
-	return logs.WithHeaders(log.With("event", m.TypeName(), "id", m.ID), names, m.Headers)
-}
 
 // Carrier holds the policy for one failure. An inbox's error embeds a Carrier under an unexported
 // alias, so the policy also passes through handlers that wrap an inbox.
@@ -69,12 +24,23 @@ func Carry(p relayed.Policy) Carrier { return Carrier{p, true} }
 
 func (c Carrier) carrier() Carrier { return c }
 
-// PolicyOfFailure returns the policy for a message that a handler has not accepted.
-func PolicyOfFailure(handler any, err error) relayed.Policy {
+// DeclaredLimits returns a consumer's policy without its backoff. The backoff applies only if the
+// message is to blame for a failure, so that a short outage of the database does not cause a long
+// delay.
+func DeclaredLimits(blocks bool, maxAttempts int) relayed.Policy {
+	return relayed.Policy{Blocks: blocks, HasLimit: maxAttempts > 0, Retries: true}
+}
+
+// CarriedBy returns the policy that an inbox has put into its error, if any.
+func CarriedBy(err error) (_ relayed.Policy, ok bool) {
 	var failed interface{ carrier() Carrier }
-	if errors.As(err, &failed) && failed.carrier().isSet {
-		return failed.carrier().policy
+	if !errors.As(err, &failed) {
+		return relayed.Policy{}, false
 	}
-	// The message has not reached the inbox, which therefore cannot count the failure.
-	return relayed.Policy{Blocks: PolicyOfHandler(handler).Blocks}
+	return failed.carrier().policy, failed.carrier().isSet
+}
+
+// LoggerOf returns the logger for the lines about m, which names the event and some of its headers.
+func LoggerOf(log *slog.Logger, m *outbox.Message, headers []string) *slog.Logger {
+	return logs.WithHeaders(log.With("event", m.TypeName(), "id", m.ID), headers, m.Headers)
 }

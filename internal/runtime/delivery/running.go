@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 const (
@@ -60,11 +62,11 @@ type Attempt struct {
 	timeout         time.Duration
 }
 
-// Begin records that a consumer has begun to handle m, with the deadline of ctx. The caller must
+// Begin records that a consumer has begun to handle e, with the deadline of ctx. The caller must
 // call End once.
-func (r *Running) Begin(ctx context.Context, consumer string, m *storage.Message) env.Attempt {
+func (r *Running) Begin(ctx context.Context, consumer string, e env.Event) env.Attempt {
 	a := &Attempt{
-		running: r, consumer: consumer, event: m.Type, version: int(m.Version), id: m.ID,
+		running: r, consumer: consumer, event: e.Type, version: int(e.Version), id: e.ID,
 		began: time.Now(),
 	}
 	if deadline, ok := ctx.Deadline(); ok {
@@ -141,9 +143,22 @@ func (r *Running) Failed() (all []SlowAttempt) {
 }
 
 func (a *Attempt) describe() SlowAttempt {
-	event := storage.Text(a.event[:min(len(a.event), maxTypeBytes)])
+	event := eventstore.Text(a.event[:min(len(a.event), maxTypeBytes)])
 	return SlowAttempt{
-		Consumer: a.consumer, Type: storage.TypeName(event, a.version), ID: a.id,
+		Consumer: a.consumer, Type: eventstore.TypeName(event, a.version), ID: a.id,
 		Age: time.Since(a.began), Timeout: max(0, a.timeout.Round(time.Second)),
 	}
 }
+
+// BeginAttempt lets the process report an attempt at m that takes long, unless the consumer has no
+// name. The attempt has the deadline of ctx. The caller must call End once.
+func BeginAttempt(ctx context.Context, consumer string, m *outbox.Message) env.Attempt {
+	if all := env.From(ctx).Attempts; all != nil && consumer != "" {
+		return all.Begin(ctx, consumer, env.Event{ID: m.ID, Type: m.Type, Version: m.Version})
+	}
+	return untracked{}
+}
+
+type untracked struct{}
+
+func (untracked) End(error) {}

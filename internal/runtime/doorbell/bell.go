@@ -1,103 +1,36 @@
 package doorbell
 
 import (
-	"context"
-	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
-
-	"github.com/outboxgen/outboxgen/internal/runtime/fault"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/replication"
 )
 
-// Bell delivers a store's wake-ups within a process. It is the implementation of storage.Doorbell.
-// The zero value is ready for concurrent use.
+// Bell delivers a store's wake-ups within a process. Ringing it never blocks, and costs next to
+// nothing if no reader waits. The zero value is ready for concurrent use.
 type Bell struct {
 	mu         sync.RWMutex
 	readers    []*Mailbox
 	forwarders []*Mailbox
-	precise    atomic.Bool
-	owner      Owner
-	barrier    *replication.Barrier
-	dropIdle   func()
-	changes    func() int64
-	judge      fault.Judge
-	middleware []Middleware
+
+	precise bool
+	pool    any
 }
 
-// Owner describes the store that has a Bell. The Bell identifies a store even through a wrapper.
-type Owner struct {
-	Pool    any
-	Service string
+// NewPrecise returns the bell of a store that reports all of its enqueues with Wrote. With any
+// other bell, each of the store's handlers rings. The stores of one pool, which may be nil, ring
+// for each other's enqueues in a shared transaction.
+func NewPrecise(pool any) *Bell { return &Bell{precise: true, pool: pool} }
+
+// RingAll wakes all readers, which then poll at growing intervals, so it may precede a commit.
+func (b *Bell) RingAll() { b.Ring(Wakeup{Any: true}) }
+
+// Wait returns a channel that receives a value after a ring; several rings in quick succession may
+// yield one value. The caller must call stop when it no longer needs the channel.
+func (b *Bell) Wait() (rings <-chan struct{}, stop func()) {
+	m := NewMailbox()
+	return m.C, b.Subscribe(m)
 }
-
-// SetOwner must be called before the store is used.
-func (b *Bell) SetOwner(o Owner) { b.owner = o }
-
-// SetBarrier must be called before the store is used.
-func (b *Bell) SetBarrier(barrier *replication.Barrier) {
-	b.barrier, b.changes = barrier, barrier.Changes
-}
-
-// SetServerChanges must be called before the store is used. Only MySQL needs it, because on
-// PostgreSQL the barrier counts the changes.
-func (b *Bell) SetServerChanges(changes func() int64) { b.changes = changes }
-
-// ServerChanges returns a number that grows when another server takes over, before a read from
-// that server returns any events. It stays 0 on SQLite.
-func (b *Bell) ServerChanges() int64 {
-	if b.changes == nil {
-		return 0
-	}
-	return b.changes()
-}
-
-// Barrier returns the store's barrier, or nil. The Bell carries it, so that a wrapper of the store
-// cannot hide it. A nil Bell has none.
-func (b *Bell) Barrier() *replication.Barrier {
-	if b == nil {
-		return nil
-	}
-	return b.barrier
-}
-
-// Judge returns the judge that the store's consumers, jobs and endpoints share. A nil Bell returns
-// a new one.
-func (b *Bell) Judge() *fault.Judge {
-	if b == nil {
-		return new(fault.Judge)
-	}
-	return &b.judge
-}
-
-// SetDropIdle must be called before the store is used. Only pgx needs it, because its generated
-// statements use the pool directly. The other adapters see every timeout themselves.
-func (b *Bell) SetDropIdle(dropIdle func()) { b.dropIdle = dropIdle }
-
-// NoteFailure closes the store's idle connections if err is a timeout, because they may all be
-// silent. It does nothing for a nil Bell.
-func (b *Bell) NoteFailure(err error) {
-	if b != nil && b.dropIdle != nil && errors.Is(err, context.DeadlineExceeded) {
-		b.dropIdle()
-	}
-}
-
-// Service returns the service of the store's catalogue, or "" if that is unknown.
-func (b *Bell) Service() string { return b.owner.Service }
-
-// Pool returns the store's pool, or nil if it has none.
-func (b *Bell) Pool() any { return b.owner.Pool }
-
-// Joins reports whether b's store joins the transactions of another store, which may be nil.
-func (b *Bell) Joins(other *Bell) bool {
-	sharesPool := other != nil && b.owner.Pool != nil && b.owner.Pool == other.owner.Pool
-	return b == other || sharesPool
-}
-
-// SetPrecise declares that the store reports all of its enqueues with Wrote. Otherwise each of
-// the store's handlers rings.
-func (b *Bell) SetPrecise() { b.precise.Store(true) }
 
 // Subscribe delivers wake-ups to m until stop is called.
 func (b *Bell) Subscribe(m *Mailbox) (stop func()) { return b.add(&b.readers, m) }

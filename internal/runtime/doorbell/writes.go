@@ -52,7 +52,7 @@ func (w *Writes) End(committed bool) {
 	for _, tx := range w.txs {
 		watched.CompareAndDelete(tx, w)
 	}
-	if committed && w.begun && (!w.bell.precise.Load() || unattributed.Load() != w.unattributed) {
+	if committed && w.begun && (!w.bell.precise || unattributed.Load() != w.unattributed) {
 		w.bell.Ring(Wakeup{Any: true})
 	}
 	for bell, held := range w.held {
@@ -88,13 +88,14 @@ func (b *Bell) Wrote(tx any, written Wakeup) {
 		found, _ := watched.Load(tx)
 		w, _ = found.(*Writes)
 	}
-	switch precise := b.precise.Load(); {
-	case precise && w != nil:
+	switch {
+	case b.precise && w != nil:
 		w.add(b, written)
-		if b != w.bell && b.Joins(w.bell) { // the relay and the runners may use either store
+		if b != w.bell && b.pool != nil && b.pool == w.bell.pool {
+			// The relay and the runners may use either store.
 			w.add(w.bell, written)
 		}
-	case precise:
+	case b.precise:
 		b.Ring(written)
 	case w != nil:
 		w.add(w.bell, written)

@@ -31,30 +31,30 @@ type RecordedResult struct{ Value any }
 
 var (
 	isUsed    atomic.Bool // false outside tests, which keeps For cheap
-	recorders sync.Map    // by the store's doorbell
+	recorders sync.Map    // by the store's *eventstore.Instance
 )
 
-// Register makes r stand in for the database of the store that has the doorbell.
-func (r *Recorder) Register(doorbell any) (unregister func()) {
+// Register makes r stand in for the database of a store.
+func (r *Recorder) Register(store any) (unregister func()) {
 	isUsed.Store(true)
-	recorders.Store(doorbell, r)
-	return func() { recorders.Delete(doorbell) }
+	recorders.Store(store, r)
+	return func() { recorders.Delete(store) }
 }
 
-// RecorderOf returns the recorder of the store that has the doorbell, or nil.
-func RecorderOf(doorbell any) *Recorder {
+// RecorderOf returns the recorder of a store, or nil.
+func RecorderOf(store any) *Recorder {
 	if !isUsed.Load() {
 		return nil
 	}
-	found, _ := recorders.Load(doorbell)
+	found, _ := recorders.Load(store)
 	r, _ := found.(*Recorder)
 	return r
 }
 
 // RecorderFor is like Of, but also considers the store whose handler has ctx, because the enqueue
 // methods of a handler's transaction do not know their store.
-func RecorderFor(ctx context.Context, doorbell any) *Recorder {
-	if r := RecorderOf(doorbell); r != nil || !isUsed.Load() {
+func RecorderFor(ctx context.Context, store any) *Recorder {
+	if r := RecorderOf(store); r != nil || !isUsed.Load() {
 		return r
 	}
 	return RecorderOf(Store(ctx))
@@ -92,10 +92,9 @@ func (r *Recorder) Savepoint() (rollBack func()) {
 }
 
 // RecordTransaction calls f, and forgets what f wrote if it fails.
-func (r *Recorder) RecordTransaction[Tx any](f func(Tx) error) error {
+func (r *Recorder) RecordTransaction(f func(tx any) error) error {
 	rollBack := r.Savepoint()
-	tx, _ := r.Tx.(Tx)
-	err := f(tx)
+	err := f(r.Tx)
 	if err != nil {
 		rollBack()
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/runtime/logs"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // The types behind these interfaces are in other packages, so that a program that only enqueues
@@ -73,24 +72,18 @@ func (e Env) UncountIgnored(kind Ignored) {
 
 // Attempts is the *delivery.Running that tracks the process's running handlers.
 type Attempts interface {
-	Begin(ctx context.Context, consumer string, m *storage.Message) Attempt
+	Begin(ctx context.Context, consumer string, e Event) Attempt
+}
+
+// Event identifies the message of an attempt.
+type Event struct {
+	ID      uuid.UUID
+	Type    string
+	Version int32
 }
 
 // Attempt is a call of a consumer's handler.
 type Attempt interface{ End(error) }
-
-// BeginAttempt lets the process report an attempt at m that takes long, unless the consumer has no
-// name. The attempt has the deadline of ctx. The caller must call End once.
-func BeginAttempt(ctx context.Context, consumer string, m *storage.Message) Attempt {
-	if all := From(ctx).Attempts; all != nil && consumer != "" {
-		return all.Begin(ctx, consumer, m)
-	}
-	return untracked{}
-}
-
-type untracked struct{}
-
-func (untracked) End(error) {}
 
 // Failing is the *delivery.Failing in which a subscriber records its failing messages.
 type Failing interface {

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // This file tells a relay, a job runner or a handler what its store shares with the service's
@@ -21,7 +21,7 @@ const (
 // Resources are the parts of the service that one store may use. A nil *Resources has no limits.
 type Resources struct {
 	// Listener replaces the store's own, which would take a connection.
-	Listener           func(context.Context, storage.ListenParams) error
+	Listener           func(context.Context, eventstore.ListenParams) error
 	Transactions, Jobs Workers
 	Publisher          Publisher
 	// InboxBusy counts running calls of an inbox's Upkeep, whose replays a poller cannot see.

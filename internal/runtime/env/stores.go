@@ -3,7 +3,7 @@ package env
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // Pause keeps a consumer's work out of the stores that have paused the consumer.
@@ -13,7 +13,7 @@ type Pause interface {
 }
 
 // Listen is store.Listen, unless the store shares a listener with other stores.
-func Listen(ctx context.Context, store storage.Store, p storage.ListenParams) error {
+func Listen(ctx context.Context, store eventstore.Relay, p eventstore.ListenParams) error {
 	if r := From(ctx).Shared; r != nil {
 		return r.Listener(ctx, p)
 	}

@@ -66,7 +66,6 @@ func (r Runner[T]) Run(ctx context.Context, o Options, w Work[T]) error {
 		return err
 	}
 	if r.Slots != nil {
-		r.Slots.Reveal(o)
 		if err := r.Slots.Take(ctx, SlotOwner(o)); err != nil {
 			return err
 		}

@@ -6,11 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // The states of a message of which only the inbox's record remains.
@@ -19,12 +20,12 @@ const handled, discarded = "handled", "discarded"
 // HandledBy returns the consumers whose inbox records an event, by the id that they have received.
 // Each has handled the event, unless an operator has discarded its message.
 func (r Reader) HandledBy(ctx context.Context, id outbox.ID) (all []Delivery, _ error) {
-	claims := contract.Of(r.Store).Claims
+	claims := r.Store.Inbox
 	if claims == nil {
 		return nil, nil
 	}
 	for _, name := range r.Survey.ConsumerNames() {
-		found, err := claims.Handled(ctx, inboxstore.HandledParams{Consumer: name, Event: id})
+		found, err := claims.Handled(ctx, consumerstore.HandledParams{Consumer: name, Event: id})
 		if err != nil {
 			return nil, err
 		}
@@ -38,7 +39,7 @@ func (r Reader) HandledBy(ctx context.Context, id outbox.ID) (all []Delivery, _ 
 }
 
 // Consumers returns the progress of an event at each of the service's consumers.
-func (r Reader) Consumers(ctx context.Context, row storage.EventStatus) ([]Delivery, error) {
+func (r Reader) Consumers(ctx context.Context, row eventstore.EventStatus) ([]Delivery, error) {
 	s := r.newSearch()
 	s.addEvent(row)
 	e := s.order[0]
@@ -53,7 +54,7 @@ func (r Reader) Consumers(ctx context.Context, row storage.EventStatus) ([]Deliv
 
 // addConsumers adds the consumers that have handled each event, and those that have yet to.
 func (s *search) addConsumers(ctx context.Context) {
-	declared := contract.Of(s.Store).Consumers()
+	declared := declared.Consumers(s.Store)
 	s.read(ctx, "inbox records", func(ctx context.Context) error {
 		for _, e := range s.Entries {
 			if e.Kind != "event" {

@@ -9,9 +9,9 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -93,43 +93,43 @@ func (s *search) eventEntry(m *outbox.Message) *Entry {
 	}
 	return s.entry(Entry{
 		Kind: "event", ID: m.ID, Type: m.TypeName(), At: m.CreatedAt.UTC(), Cause: m.CausationID,
-		Trace: logs.TraceID(m.Headers[storage.HeaderTraceparent]),
+		Trace: logs.TraceID(m.Headers[eventstore.HeaderTraceparent]),
 		State: received, HasKey: m.Key == s.key, Headers: headers,
 	})
 }
 
 // addEvent records a row of the outbox. If an event has several rows, as after events replay, the
 // first that is read gives the event's state.
-func (s *search) addEvent(row storage.EventStatus) {
+func (s *search) addEvent(row eventstore.EventStatus) {
 	p := Progress{
 		State: operation.EventState(&row), Attempts: int(row.Attempts), NextAt: row.NextAt.UTC(),
-		Blocking: row.Blocking, Error: operation.MessageError(&row.Message, row.Error, s.Reveal),
+		Blocking: row.Blocking, Error: operation.MessageError(row.TypeName(), row.Error, s.Reveal),
 	}
 	origin, isCopy := relayed.OriginOf(&row.Message)
 	if isCopy {
 		row.ID, row.CreatedAt = origin.ID, origin.CreatedAt
 	}
-	e := s.eventEntry(&row.Message)
-	if row.State == storage.StatePending {
+	e := s.eventEntry(new(consumerstore.MessageOf(row.Message)))
+	if row.State == eventstore.StatePending {
 		e.awaits = "topic " + row.Topic
 	}
 	switch consumer, _ := relayed.CopyConsumer(row.Topic); {
-	case isCopy && row.State != storage.StatePublished:
+	case isCopy && row.State != eventstore.StatePublished:
 		e.addDelivery(Delivery{consumer, p})
 	case !isCopy && e.State == received:
 		e.Progress = p
 	}
-	if !isCopy && row.State != storage.StateDelayed {
+	if !isCopy && row.State != eventstore.StateDelayed {
 		s.place(e, row)
 	}
 }
 
 // place records the earliest position that an event has had in its key. On MySQL and SQLite, a row
 // may lack the seq that its published event had.
-func (s *search) place(e *Entry, row storage.EventStatus) {
+func (s *search) place(e *Entry, row eventstore.EventStatus) {
 	table := tableOutbox
-	isPostgres := contract.Of(s.Store).Postgres != nil
-	if row.State == storage.StatePublished && !isPostgres && row.OutboxSeq == 0 {
+	isPostgres := s.Store.Postgres != nil
+	if row.State == eventstore.StatePublished && !isPostgres && row.OutboxSeq == 0 {
 		table = tableSent
 	}
 	if seq := cmp.Or(row.OutboxSeq, row.Seq); e.series.table != table || seq < e.seq {
@@ -151,7 +151,7 @@ func (s *search) addMessage(d inboxstore.DeadMessage, nextAt time.Time) {
 	e.addDelivery(Delivery{d.Consumer, Progress{
 		State: s.Survey.MessageState(&d), Attempts: int(d.Attempts), NextAt: nextAt,
 		Blocking: d.Blocking && d.Error != "" && d.Key != "",
-		Error:    operation.MessageError(&d.Message, d.Error, s.Reveal),
+		Error:    operation.MessageError(d.TypeName(), d.Error, s.Reveal),
 	}})
 }
 

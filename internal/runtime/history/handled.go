@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -85,15 +86,14 @@ func (s *search) firstEffect(id outbox.ID, first time.Time) time.Time {
 // typesHandledBy returns the names of the events that all of some consumers handle. Unless keyField
 // is empty, it returns only those whose key has that field.
 func (s *search) typesHandledBy(consumers []Delivery, keyField string) (names []string) {
-	catalogue := contract.Of(s.Store).Catalogue
-	if catalogue == nil || consumers == nil {
+	handlers, ok := declared.Handlers(s.Store)
+	if !ok || consumers == nil {
 		return nil
 	}
-	declared := catalogue.DeclaredHandlers()
 
-	for _, t := range declared.Types {
+	for _, t := range handlers.Types {
 		isUnhandled := func(d Delivery) bool {
-			c := declared.Consumer(d.Consumer)
+			c := handlers.Consumer(d.Consumer)
 			return c == nil || !handles(c, t.Name)
 		}
 		hasField := keyField == "" || s.keyFields[t.String()] == keyField

@@ -14,12 +14,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // DefaultSince is how far back a search normally looks for published events.
@@ -37,8 +39,8 @@ const (
 
 // Reader searches one store.
 type Reader struct {
-	Store    storage.Operator
-	Identity storage.Identity // if the store is one of several
+	Store    *parts.Store
+	Identity eventstore.Identity // if the store is one of several
 	Survey   *survey.Reader
 	Now      time.Time // by the database's clock
 
@@ -108,8 +110,8 @@ func (r Reader) newSearch() *search {
 		propagated: operation.PropagatedBy(r.Store), ownTypes: map[string]bool{},
 	}
 
-	if catalogue := contract.Of(r.Store).Catalogue; catalogue != nil {
-		for _, t := range catalogue.DeclaredHandlers().Types {
+	if handlers, ok := declared.Handlers(r.Store); ok {
+		for _, t := range handlers.Types {
 			s.ownTypes[t.String()] = !t.External
 		}
 	}
@@ -163,7 +165,7 @@ func (s *search) takeByHeader(ctx context.Context) {
 		s.readEvents(ctx, storage.Filter{Header: header}, s.windowStart())
 		s.readMessages(ctx, storage.Filter{Header: header})
 		s.take(s.order[known:]...)
-		s.scanJobs(ctx, "jobs", jobstore.Filter{Header: header}, "")
+		s.scanJobs(ctx, "jobs", jobs.Filter{Header: header}, "")
 
 		if len(s.Entries) > 0 {
 			s.Header = name
@@ -289,7 +291,7 @@ func (s *search) readCauses(ctx context.Context, entries []*Entry) {
 	for ids := range slices.Chunk(s.nameKnownCauses(entries), maxEntries) {
 		s.readEvents(ctx, storage.Filter{IDs: ids}, s.windowStart())
 		s.readMessages(ctx, storage.Filter{IDs: ids})
-		s.scanJobs(ctx, "jobs", jobstore.Filter{IDs: ids}, "")
+		s.scanJobs(ctx, "jobs", jobs.Filter{IDs: ids}, "")
 	}
 	s.nameKnownCauses(entries)
 }
@@ -323,7 +325,7 @@ func (s *search) addProblems(ctx context.Context) {
 	reader := s.Survey.WithLimitedCounts()
 	state := &survey.Survey{Now: s.Now, Limit: pageSize, Store: s.Identity.Name}
 	s.read(ctx, "problems", func(ctx context.Context) error {
-		return cmp.Or(reader.ReadOutbox(ctx, state, storage.StatePending),
+		return cmp.Or(reader.ReadOutbox(ctx, state, eventstore.StatePending),
 			reader.ReadCapture(ctx, state), reader.ReadHandlers(ctx, state))
 	})
 	s.Problems = slices.DeleteFunc(state.Problems(), func(p survey.Problem) bool {

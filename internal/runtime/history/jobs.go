@@ -8,26 +8,27 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // readJobs reads the jobs that work from the given time may have caused, and takes those of the
 // key, unless that is empty. A small table is read whole. In a large one, dead and unfinished jobs
 // have their own bounds, so that done jobs cannot hide them.
 func (s *search) readJobs(ctx context.Context, key string, from time.Time) {
-	store := contract.Of(s.Store).Jobs
-	if store == nil {
+	store := s.Store
+	if store.Jobs == nil {
 		return
 	}
 	after, isReadable := int64(0), s.All
 	if !s.All {
 		s.read(ctx, "jobs", func(ctx context.Context) (err error) {
-			after, err = startOfScan(ctx, store.JobStore(), from.Add(-clockSlack))
+			after, err = startOfScan(ctx, store.Jobs, from.Add(-clockSlack))
 			isReadable = err == nil
 			return err
 		})
@@ -35,17 +36,17 @@ func (s *search) readJobs(ctx context.Context, key string, from time.Time) {
 	if !isReadable { // each further read would wait as long
 		return
 	}
-	isComplete := s.scanJobs(ctx, "jobs", jobstore.Filter{After: after}, key)
+	isComplete := s.scanJobs(ctx, "jobs", jobs.Filter{After: after}, key)
 	if isComplete && (after == 0 || key == "") {
 		return
 	}
 	if key != "" {
-		s.scanJobs(ctx, "jobs of the key", jobstore.Filter{Key: key}, key)
+		s.scanJobs(ctx, "jobs of the key", jobs.Filter{Key: key}, key)
 	}
 	for _, state := range []jobs.State{
 		jobs.StateBlocked, jobs.StateReady, jobs.StateRunning, jobs.StateDead,
 	} {
-		s.scanJobs(ctx, string(state)+" jobs", jobstore.Filter{State: state}, key)
+		s.scanJobs(ctx, string(state)+" jobs", jobs.Filter{State: state}, key)
 	}
 	if after > 0 && key != "" {
 		s.noteBound("Older done jobs were not searched.")
@@ -54,10 +55,10 @@ func (s *search) readJobs(ctx context.Context, key string, from time.Time) {
 
 // scanJobs reads the jobs of a filter, and takes those of the key. It reports whether it saw all.
 func (s *search) scanJobs(
-	ctx context.Context, rows string, f jobstore.Filter, key string,
+	ctx context.Context, rows string, f jobs.Filter, key string,
 ) (isComplete bool) {
-	store, ok := s.Store.(operation.JobStore)
-	if !ok {
+	store := s.Store
+	if store.Jobs == nil {
 		return true
 	}
 	f.Payloads = key != "" && f.Key == "" && len(s.keyFields) > 0
@@ -96,15 +97,15 @@ func (s *search) scanJobs(
 }
 
 // keyFieldsOf returns the field of the key of each event and job in a store's catalogue.
-func keyFieldsOf(store storage.Operator) map[string]string {
+func keyFieldsOf(store *parts.Store) map[string]string {
 	fields := map[string]string{}
-	if catalogue := contract.Of(store).Catalogue; catalogue != nil {
-		for _, t := range catalogue.DeclaredHandlers().Types {
+	if handlers, ok := declared.Handlers(store); ok {
+		for _, t := range handlers.Types {
 			fields[t.String()] = t.KeyField
 		}
 	}
-	if store, ok := store.(operation.JobStore); ok {
-		for _, t := range store.JobTypes() {
+	if store.Jobs != nil {
+		for _, t := range jobs.TypesOf(store) {
 			fields[t.String()] = t.KeyField
 		}
 	}

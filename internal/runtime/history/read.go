@@ -8,9 +8,9 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 const (
@@ -92,28 +92,29 @@ func (s *search) readPossibleEffects(ctx context.Context, from time.Time) {
 // readEvents reads the states in the order in which an event passes through them, so that it cannot
 // miss an event that moves meanwhile. Since applies only to published events.
 func (s *search) readEvents(ctx context.Context, f storage.Filter, since time.Time) {
-	for _, state := range []storage.State{
-		storage.StateDelayed, storage.StatePending, storage.StateDead, storage.StatePublished,
+	for _, state := range []eventstore.State{
+		eventstore.StateDelayed, eventstore.StatePending, eventstore.StateDead,
+		eventstore.StatePublished,
 	} {
-		p := storage.FindEventsParams{State: state, Filter: f, Limit: pageSize}
-		if state == storage.StatePublished {
+		p := eventstore.FindEventsParams{State: state, Filter: f, Limit: pageSize}
+		if state == eventstore.StatePublished {
 			p.Filter.Since = since
 		}
 		rows := string(state) + " events"
 		admit := s.counter(rows, selectsOwn(f))
-		var found []storage.EventStatus
-		add := func(page []storage.EventStatus) (bool, error) {
+		var found []eventstore.EventStatus
+		add := func(page []eventstore.EventStatus) (bool, error) {
 			for _, e := range page {
 				if !admit() {
 					return false, nil
 				}
 				found = append(found, e)
-				if state == storage.StatePublished && f.IDs == nil && !selectsOwn(f) {
+				if state == eventstore.StatePublished && f.IDs == nil && !selectsOwn(f) {
 					s.scannedUntil = e.At
 				}
 			}
 			if selectsOwn(f) {
-				found = s.newest(found, rows, state != storage.StatePublished)
+				found = s.newest(found, rows, state != eventstore.StatePublished)
 			}
 			return true, nil
 		}
@@ -132,7 +133,7 @@ func (s *search) noteOlderEvents(ctx context.Context) {
 	}
 	s.read(ctx, "published events", func(ctx context.Context) error {
 		first, err := s.Store.FindEvents(ctx,
-			storage.FindEventsParams{State: storage.StatePublished, Limit: 1})
+			eventstore.FindEventsParams{State: eventstore.StatePublished, Limit: 1})
 		if len(first.Events) > 0 && first.Events[0].At.Before(s.windowStart()) {
 			s.noteBound("Events that were published over %s ago were not searched.",
 				operation.Age(s.Since))
@@ -142,7 +143,7 @@ func (s *search) noteOlderEvents(ctx context.Context) {
 }
 
 func (s *search) readMessages(ctx context.Context, f storage.Filter) {
-	if contract.Of(s.Store).Inbox == nil {
+	if s.Store.Inbox == nil {
 		return
 	}
 	const rows = "parked and waiting messages"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/external"
 	"github.com/outboxgen/outboxgen/internal/runtime/received"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -21,7 +21,7 @@ func (r *Reader) convert(p places, f *Format, o *received.Original) (*outbox.Mes
 	m := *p.Message
 	m.Attributes = maps.Clone(m.Attributes)
 	delete(m.Attributes, external.TypeAttribute)
-	name, version, _ := storage.ParseTypeName(f.Event)
+	name, version, _ := eventstore.ParseTypeName(f.Event)
 	m.Type, m.Version = name, int32(version)
 	if !f.isTyped() && isTombstone(&m) {
 		p = placesOf(keyAsBody(m), nil)
@@ -66,7 +66,7 @@ func (r *Reader) setPayload(m *outbox.Message, p places, f *Format) error {
 		!slices.ContainsFunc(r.types, accepts) {
 		payload = inner
 	}
-	m.Payload, m.ContentType = payload, storage.ContentType
+	m.Payload, m.ContentType = payload, eventstore.ContentType
 	return nil
 }
 

@@ -20,7 +20,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/external"
 	"github.com/outboxgen/outboxgen/internal/runtime/received"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -139,7 +139,7 @@ func (r *Reader) Decode(ctx context.Context, m *outbox.Message) (*outbox.Message
 	case err == nil:
 		decoded.Payload = body
 		if !isStructured(m) {
-			decoded.ContentType = storage.ContentType
+			decoded.ContentType = eventstore.ContentType
 		}
 	case errors.Is(err, outbox.ErrPermanent):
 		o.Failure = fmt.Errorf("body cannot be decoded: %v", withoutBody(ctx, m, err))

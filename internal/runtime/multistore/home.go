@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 )
 
-var _ storage.ProcessStore = (*Set)(nil)
+var _ eventstore.ProcessStore = (*Set)(nil)
 
 // maxHomes is the number of stores in which a process tries to save a report.
 const maxHomes = 3
@@ -29,14 +29,14 @@ func (s *Set) homes() (ready []*Store, _ error) {
 	return ready, nil
 }
 
-// SaveProcess implements storage.ProcessStore on the first ready store that accepts the write, so
-// that one tenant's fault cannot silence the process.
-func (s *Set) SaveProcess(ctx context.Context, p storage.Process) error {
+// SaveProcess implements eventstore.ProcessStore on the first ready store that accepts the write,
+// so that one tenant's fault cannot silence the process.
+func (s *Set) SaveProcess(ctx context.Context, p eventstore.Process) error {
 	homes, err := s.homes()
 	for i, st := range homes {
 		err = st.withReports(ctx, i < len(homes)-1,
-			func(ctx context.Context, reports storage.ProcessStore) error {
-				return reports.SaveProcess(ctx, p)
+			func(ctx context.Context, store *parts.Store) error {
+				return store.Processes.SaveProcess(ctx, p)
 			})
 		if err == nil || ctx.Err() != nil {
 			break
@@ -45,15 +45,16 @@ func (s *Set) SaveProcess(ctx context.Context, p storage.Process) error {
 	return err
 }
 
-// ListProcesses implements storage.ProcessStore on the home store, for the deletion of old reports.
-func (s *Set) ListProcesses(ctx context.Context) (all []storage.Process, _ error) {
+// ListProcesses implements eventstore.ProcessStore on the home store, for the deletion of old
+// reports.
+func (s *Set) ListProcesses(ctx context.Context) (all []eventstore.Process, _ error) {
 	homes, err := s.homes()
 	if len(homes) == 0 {
 		return nil, err
 	}
 	err = homes[0].withReports(ctx, false,
-		func(ctx context.Context, reports storage.ProcessStore) (err error) {
-			all, err = reports.ListProcesses(ctx)
+		func(ctx context.Context, store *parts.Store) (err error) {
+			all, err = store.Processes.ListProcesses(ctx)
 			return err
 		})
 	return all, err
@@ -76,8 +77,8 @@ func (s *Set) ShareNames(ctx context.Context) (err error) {
 			break
 		}
 		err = st.withReports(ctx, i == 0,
-			func(ctx context.Context, reports storage.ProcessStore) error {
-				wrote, err := s.known.exchange(ctx, reports, i == 0)
+			func(ctx context.Context, store *parts.Store) error {
+				wrote, err := s.known.exchange(ctx, store, i == 0)
 				if i > 0 && err == nil {
 					s.hasCopy = st
 				} else if wrote || err != nil {
@@ -132,8 +133,8 @@ func (s *Set) copyNames(ctx context.Context) {
 		// The next visit repeats a failed exchange. ShareNames reports a lack of rights, for which
 		// early retries in every store would only add load.
 		_ = st.withReports(ctx, false,
-			func(ctx context.Context, reports storage.ProcessStore) error {
-				_, err := s.known.exchange(ctx, reports, false)
+			func(ctx context.Context, store *parts.Store) error {
+				_, err := s.known.exchange(ctx, store, false)
 				return err
 			})
 		return time.Time{}, nil
@@ -158,7 +159,7 @@ func (s *Set) recopyNames() {
 // withReports calls f, unless the store keeps no reports. If another store follows, f gets only
 // half of the time that ctx has left.
 func (st *Store) withReports(
-	ctx context.Context, anotherFollows bool, f func(context.Context, storage.ProcessStore) error,
+	ctx context.Context, anotherFollows bool, f func(context.Context, *parts.Store) error,
 ) error {
 	if deadline, ok := ctx.Deadline(); ok && anotherFollows {
 		var cancel context.CancelFunc
@@ -170,8 +171,8 @@ func (st *Store) withReports(
 		return err
 	}
 	defer done()
-	if reports := contract.Of(st.Handle.Store).Processes; reports != nil {
-		err = f(ctx, reports)
+	if store := st.Handle.Store; store.Processes != nil {
+		err = f(ctx, store)
 	}
 	if refusesWrites(err) {
 		st.Fail(err)

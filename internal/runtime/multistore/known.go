@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/presence"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
@@ -95,9 +95,9 @@ func (k *knownStores) missing() (names []string) {
 // exchange learns the names that a store records, and has the store record all known names. It
 // reports whether that needed a write. Only the home has the current reports of other processes.
 func (k *knownStores) exchange(
-	ctx context.Context, store storage.ProcessStore, isHome bool,
+	ctx context.Context, store *parts.Store, isHome bool,
 ) (wrote bool, _ error) {
-	rows, err := store.ListProcesses(ctx)
+	rows, err := store.Processes.ListProcesses(ctx)
 	if err != nil {
 		return false, err
 	}

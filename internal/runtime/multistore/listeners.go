@@ -5,20 +5,20 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // listeners are the relay and the job runner of a store, which get its wake-ups from the poller.
 type listeners struct {
 	mu    sync.Mutex
 	ready bool
-	all   []*storage.ListenParams
+	all   []*eventstore.ListenParams
 }
 
-// listen is like storage.Store.Listen.
-func (st *Store) listen(ctx context.Context, p storage.ListenParams) error {
+// listen is like eventstore.Relay.Listen.
+func (st *Store) listen(ctx context.Context, p eventstore.ListenParams) error {
 	if st.Handle.Pools.Postgres() == nil {
-		return storage.ErrUnsupported
+		return eventstore.ErrUnsupported
 	}
 	l := &st.listeners
 	l.mu.Lock()
@@ -29,7 +29,9 @@ func (st *Store) listen(ctx context.Context, p storage.ListenParams) error {
 	<-ctx.Done()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.all = slices.DeleteFunc(l.all, func(other *storage.ListenParams) bool { return other == &p })
+	l.all = slices.DeleteFunc(l.all, func(other *eventstore.ListenParams) bool {
+		return other == &p
+	})
 	return ctx.Err()
 }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 )
 
@@ -67,12 +67,12 @@ func (st *Store) check(life context.Context) {
 	ctx, cancel := context.WithTimeout(life, callTimeout)
 	defer cancel()
 	h := st.Handle
-	_, err := h.Store.Inspect(ctx, storage.InspectParams{})
+	_, err := h.Store.Inspect(ctx, eventstore.InspectParams{})
 	if err == nil && refusesWrites(st.Failure()) {
 		err = st.testWrite(ctx)
 	}
 	if refusesWrites(err) { // the next check needs a connection that may find the primary
-		_, _ = h.Store.Reset(ctx, storage.ResetParams{})
+		_, _ = h.Store.Reset(ctx, eventstore.ResetParams{})
 	}
 	if err == nil {
 		err = h.PendingMigrations(ctx)

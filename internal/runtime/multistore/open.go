@@ -13,8 +13,8 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	"github.com/outboxgen/outboxgen/internal/runtime/connbudget"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
@@ -59,10 +59,10 @@ func fromEnv(ctx context.Context) ([]stores.Location, error) {
 
 func fromHeader(unnamed string) func(context.Context, *outbox.Message) (string, error) {
 	return func(_ context.Context, m *outbox.Message) (string, error) {
-		if name := cmp.Or(m.Headers[storage.HeaderStore], unnamed); name != "" {
+		if name := cmp.Or(m.Headers[eventstore.HeaderStore], unnamed); name != "" {
 			return name, nil
 		}
-		return "", errors.New("the message has no header " + storage.HeaderStore +
+		return "", errors.New("the message has no header " + eventstore.HeaderStore +
 			"; set ForMessage or Unnamed in stores.Config")
 	}
 }
@@ -119,8 +119,9 @@ func List(ctx context.Context, c stores.Config) ([]stores.Location, error) {
 type Handle struct {
 	stores.Location
 	stores.Opened
+	Store *parts.Store // those of Opened.Store
 	Pools *connbudget.Pools
-	named storage.NamedStore
+	named eventstore.NamedStore
 }
 
 // Open opens a store, without connecting to it.
@@ -132,11 +133,16 @@ func Open(
 	}
 	link := connbudget.New(budget)
 	opened, err := c.Open(ctx, &stores.Database{Location: l, Link: link})
-	h := &Handle{Location: l, Opened: opened, Pools: connbudget.Of(link)}
+	h := &Handle{
+		Location: l, Opened: opened, Store: parts.Of(opened.Store), Pools: connbudget.Of(link),
+	}
 	if err == nil && (h.Store == nil || h.Handlers.Service == "") {
 		err = errors.New("stores.Config.Open must return a Store and Handlers")
 	}
-	if h.named = contract.Of(h.Store).Named; err == nil && h.named == nil {
+	if err == nil {
+		h.named = h.Store.Named
+	}
+	if err == nil && h.named == nil {
 		err = errors.New("it cannot be one of several; run outboxgen generate, and do not wrap it")
 	}
 	if err != nil {
@@ -200,8 +206,8 @@ func (h *Handle) PendingMigrations(ctx context.Context) (err error) {
 
 func (h *Handle) peekOn(
 	ctx context.Context, w connbudget.Watcher, ahead time.Duration,
-) (storage.PeekResult, error) {
-	return h.named.Peek(ctx, storage.PeekParams{Ahead: ahead,
+) (eventstore.PeekResult, error) {
+	return h.named.Peek(ctx, eventstore.PeekParams{Ahead: ahead,
 		On: func(ctx context.Context, statement string, args, dest []any) error {
 			return w.Query(ctx, h.Schema, statement, args, dest)
 		}})
@@ -209,18 +215,18 @@ func (h *Handle) peekOn(
 
 // Identify returns the store's identity, or an error if the database has another name. If claim is
 // true, a database without a name gets the store's.
-func (h *Handle) Identify(ctx context.Context, claim bool) (storage.Identity, error) {
-	found, err := h.named.Identify(ctx, storage.IdentifyParams{})
+func (h *Handle) Identify(ctx context.Context, claim bool) (eventstore.Identity, error) {
+	found, err := h.named.Identify(ctx, eventstore.IdentifyParams{})
 	if err != nil || found.Name != "" || !claim {
 		return found, cmp.Or(err, h.checkName(found.Name))
 	}
 	// The tables may be another service's.
-	if _, err := h.Store.Inspect(ctx, storage.InspectParams{}); err != nil {
+	if _, err := h.Store.Inspect(ctx, eventstore.InspectParams{}); err != nil {
 		return found, err
 	}
-	found, err = h.named.Identify(ctx, storage.IdentifyParams{Name: h.Name})
+	found, err = h.named.Identify(ctx, eventstore.IdentifyParams{Name: h.Name})
 	if handlertx.IsDenied(err) || refusesWrites(err) {
-		err = storage.MigrateAdvice{Err: err,
+		err = eventstore.MigrateAdvice{Err: err,
 			Rest: ", which records the store's name, or let this role insert into outbox_schema"}
 	}
 	if err != nil {
@@ -229,15 +235,15 @@ func (h *Handle) Identify(ctx context.Context, claim bool) (storage.Identity, er
 	return found, h.checkName(found.Name)
 }
 
-// Direct is like storage.DirectAdvice, but first adds the advice to an error that only names
+// Direct is like eventstore.DirectAdvice, but first adds the advice to an error that only names
 // missing migrations.
 func Direct(err error, flag string) string {
-	hasAdvice := errors.As(err, new(storage.MigrateAdvice)) ||
-		errors.As(err, new(storage.ManualAdvice))
+	hasAdvice := errors.As(err, new(eventstore.MigrateAdvice)) ||
+		errors.As(err, new(eventstore.ManualAdvice))
 	if errors.Is(err, outbox.ErrMigrationMissing) && !hasAdvice {
-		err = storage.MigrateAdvice{Err: err}
+		err = eventstore.MigrateAdvice{Err: err}
 	}
-	return storage.DirectAdvice(err, flag)
+	return eventstore.DirectAdvice(err, flag)
 }
 
 func (h *Handle) checkName(found string) error {

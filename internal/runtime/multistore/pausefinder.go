@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/connbudget"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // PauseFinder looks at stores as a poller does, for callers without a Set. The schemas of a
@@ -23,11 +23,11 @@ func NewPauseFinder(b *connbudget.Budget) *PauseFinder {
 
 // HasPause reports whether a store records a pause of any consumer.
 func (l *PauseFinder) HasPause(ctx context.Context, h *Handle) (_ bool, err error) {
-	var r storage.PeekResult
+	var r eventstore.PeekResult
 	if p := h.Pools.Postgres(); p != nil {
 		r, err = h.peekOn(ctx, l.watcherOf(p), 0)
-	} else if r, err = h.named.Peek(ctx, storage.PeekParams{}); err != nil && ctx.Err() == nil {
-		if _, why := h.Store.Inspect(ctx, storage.InspectParams{}); why != nil {
+	} else if r, err = h.named.Peek(ctx, eventstore.PeekParams{}); err != nil && ctx.Err() == nil {
+		if _, why := h.Store.Inspect(ctx, eventstore.InspectParams{}); why != nil {
 			err = why // it explains missing tables
 		}
 	}

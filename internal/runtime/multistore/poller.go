@@ -10,7 +10,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/connbudget"
 	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -143,7 +143,7 @@ func (pl *poller) look(ctx context.Context, all []*Store, round, hurry bool) (ur
 		if resting || !round && !unseen && !(hurry && (doubted || awake && short)) {
 			continue
 		}
-		began, r, err := time.Now(), storage.PeekResult{}, lost
+		began, r, err := time.Now(), eventstore.PeekResult{}, lost
 		if lost == nil {
 			r, err = pl.peek(ctx, st)
 		}
@@ -164,20 +164,20 @@ func (pl *poller) look(ctx context.Context, all []*Store, round, hurry bool) (ur
 	return urgent
 }
 
-func (pl *poller) peek(ctx context.Context, st *Store) (storage.PeekResult, error) {
+func (pl *poller) peek(ctx context.Context, st *Store) (eventstore.PeekResult, error) {
 	ahead := pl.set.pollInterval() * 3 / 2
 	if pl.watcher != nil {
 		return st.Handle.peekOn(ctx, pl.watcher, ahead)
 	}
 	ctx, cancel := context.WithTimeout(ctx, peekTimeout)
 	defer cancel()
-	r, err := st.Handle.named.Peek(ctx, storage.PeekParams{Ahead: ahead})
+	r, err := st.Handle.named.Peek(ctx, eventstore.PeekParams{Ahead: ahead})
 	switch {
 	case err == nil:
 	case ctx.Err() != nil && (st.Handle.Pools.Busy() || pl.set.budget.Short()):
 		err = fmt.Errorf("%w: %w", connbudget.ErrSlow, err) // it may have had no connection
 	case ctx.Err() == nil: // Inspect explains missing tables
-		if _, why := st.Handle.Store.Inspect(ctx, storage.InspectParams{}); why != nil {
+		if _, why := st.Handle.Store.Inspect(ctx, eventstore.InspectParams{}); why != nil {
 			err = why
 		}
 	}
@@ -185,7 +185,7 @@ func (pl *poller) peek(ctx context.Context, st *Store) (storage.PeekResult, erro
 }
 
 // notePeek records the result of a look that began at the given time.
-func (st *Store) notePeek(r storage.PeekResult, began time.Time, err error) {
+func (st *Store) notePeek(r eventstore.PeekResult, began time.Time, err error) {
 	if err == nil {
 		err = st.Handle.checkName(r.Name)
 	}
@@ -222,7 +222,7 @@ func (st *Store) notePeek(r storage.PeekResult, began time.Time, err error) {
 	case errors.Is(err, connbudget.ErrSlow) && state.serves() && !hung:
 		st.Handle.Pools.SetFailing(true)
 		st.setState(Slow, err)
-		st.noteWork(storage.PeekResult{Events: true, Jobs: true, Inbox: true}, began)
+		st.noteWork(eventstore.PeekResult{Events: true, Jobs: true, Inbox: true}, began)
 	default:
 		st.Handle.Pools.SetFailing(true)
 		st.Fail(err)

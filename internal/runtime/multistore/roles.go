@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 )
 
 // Kind is a kind of work that a store may have.
 type Kind int
 
-// The kinds of work; see storage.PeekResult.
+// The kinds of work; see eventstore.PeekResult.
 const (
 	Events Kind = iota
 	Jobs
@@ -130,7 +130,7 @@ func (st *Store) announce(w doorbell.Wakeup) {
 }
 
 // noteWork wakes or ends roles after a look that began at the given time.
-func (st *Store) noteWork(r storage.PeekResult, began time.Time) {
+func (st *Store) noteWork(r eventstore.PeekResult, began time.Time) {
 	linger := st.set.config.IdleAfter
 	if st.set.short() {
 		linger = 0
@@ -169,7 +169,7 @@ func (st *Store) awake() bool {
 // runs.
 func (st *Store) runRoles(ctx context.Context) {
 	box := doorbell.NewMailbox()
-	defer (*doorbell.Bell)(st.Handle.Store.Doorbell()).Subscribe(box)()
+	defer st.Handle.Store.Doorbell.Subscribe(box)()
 	hasSlot := false
 	for ctx.Err() == nil {
 		wanted := st.endRuns()

@@ -9,9 +9,9 @@ import (
 )
 
 // Member describes the consumer to the webhook and local transports.
-func (r *Router) Member() presence.Member {
-	m := r.model.Member()
-	m.Store = rosterStores{r}
+func (r *Router) Member() any {
+	m := r.model.Member().(presence.Member)
+	m.Store, m.Stores = nil, rosterStores{r}
 	return m
 }
 
@@ -74,7 +74,7 @@ func (s rosterStore) Use(
 		return err
 	}
 	defer done()
-	return f(ctx, s.router.inboxOf(s.store).Member())
+	return f(ctx, s.router.inboxOf(s.store).Member().(presence.Member))
 }
 
 func (s rosterStore) Cached(key any, build func() any) any { return s.store.Cached(key, build) }

@@ -15,17 +15,16 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/presence"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // Consumer is implemented by a generated inbox, and by handlers that embed one.
 type Consumer interface {
-	inboxstore.Maintained
+	inbox.Maintained
 	Consumer() string
 	Handles(event string) bool
-	Member() presence.Member
+	Member() any
 	HandleUnreadable(context.Context, *outbox.Message, error) (inbox.Outcome, error)
 	Ignores(context.Context, *outbox.Message) bool
 	KeepPause(context.Context) (bool, error)
@@ -39,7 +38,7 @@ type Router struct {
 	pause   *Pause
 	stalls  *stallGuard
 	refused moment // when a message's store was last unavailable
-	prepare atomic.Pointer[func(inboxstore.Maintained)]
+	prepare atomic.Pointer[func(inbox.Maintained)]
 }
 
 // Router returns the handler for a consumer, which model describes.
@@ -55,10 +54,10 @@ func (s *Set) Router(model Consumer) *Router {
 	return r
 }
 
-// Config implements inboxstore.Maintained.
+// Config implements inbox.Maintained.
 func (r *Router) Config() inbox.Config { return r.model.Config() }
 
-// Upkeep implements inboxstore.Maintained. It does nothing, since inbox.Maintain calls Each.
+// Upkeep implements inbox.Maintained. It does nothing, since inbox.Maintain calls Each.
 func (r *Router) Upkeep(context.Context) error { return nil }
 
 // UseConcurrency tells the router the setting subscribe.Config.Concurrency. It returns the setting,
@@ -250,12 +249,12 @@ func (r *Router) inboxOf(st *Store) Consumer {
 }
 
 // Prepare sets a function that is called before each use of an inbox.
-func (r *Router) Prepare(prepare func(inboxstore.Maintained)) { r.prepare.Store(&prepare) }
+func (r *Router) Prepare(prepare func(inbox.Maintained)) { r.prepare.Store(&prepare) }
 
 // Route returns the inbox for m, and the context in which to use it until done is called.
 func (r *Router) Route(
 	ctx context.Context, m *outbox.Message,
-) (_ context.Context, _ inboxstore.Maintained, done func(), _ error) {
+) (_ context.Context, _ inbox.Maintained, done func(), _ error) {
 	st, _, err := r.find(ctx, m)
 	if err == nil {
 		ctx, done, err = st.Use(ctx)
@@ -268,8 +267,8 @@ func (r *Router) Route(
 
 // Each performs a role on the consumer's inboxes until ctx ends.
 func (r *Router) Each(
-	ctx context.Context, run func(context.Context, inboxstore.Maintained),
-	visit func(context.Context, inboxstore.Maintained) error,
+	ctx context.Context, run func(context.Context, inbox.Maintained),
+	visit func(context.Context, inbox.Maintained) error,
 ) {
 	d := Role{Kind: Inbox, Run: func(ctx context.Context, st *Store) error {
 		run(r.pin(ctx, st), r.inboxOf(st))

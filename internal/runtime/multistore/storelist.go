@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 )
 
 // This file reads and writes the names of the stores that a service has used and not
@@ -24,8 +24,8 @@ type NameList struct {
 var errOlderStore = errors.New("the generated code cannot keep the list of stores")
 
 // ReadNames returns the copy of a generated store.
-func ReadNames(ctx context.Context, store any) (l NameList, err error) {
-	k := contract.Of(store).StoreList
+func ReadNames(ctx context.Context, store *parts.Store) (l NameList, err error) {
+	k := store.StoreList
 	if k == nil {
 		return l, withAdvice(errOlderStore)
 	}
@@ -34,8 +34,8 @@ func ReadNames(ctx context.Context, store any) (l NameList, err error) {
 }
 
 // SaveNames replaces the copy of a generated store.
-func SaveNames(ctx context.Context, store any, l NameList) error {
-	k := contract.Of(store).StoreList
+func SaveNames(ctx context.Context, store *parts.Store, l NameList) error {
+	k := store.StoreList
 	if k == nil {
 		return withAdvice(errOlderStore)
 	}

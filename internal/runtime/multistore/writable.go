@@ -8,8 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 )
 
@@ -38,8 +37,8 @@ func (st *Store) requestWriteTest() {
 func (st *Store) testWrite(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, writeTestTimeout)
 	defer cancel()
-	if reports := contract.Of(st.Handle.Store).Processes; reports != nil {
-		if err := reports.SaveProcess(ctx, storage.Process{ID: uuid.Max}); refusesWrites(err) {
+	if reports := st.Handle.Store.Processes; reports != nil {
+		if err := reports.SaveProcess(ctx, eventstore.Process{ID: uuid.Max}); refusesWrites(err) {
 			return err
 		}
 	}

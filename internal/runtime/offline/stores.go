@@ -13,7 +13,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/connbudget"
 	"github.com/outboxgen/outboxgen/internal/runtime/multistore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
@@ -69,7 +69,7 @@ func (f *Stores) ListAll(
 // Store is an open store whose database has its name, or none yet.
 type Store struct {
 	*multistore.Handle
-	Identity storage.Identity
+	Identity eventstore.Identity
 }
 
 // errSilent is wrapped by the error of a store that does not answer in time.
@@ -137,7 +137,7 @@ func (st *Store) identify(ctx context.Context, migrating bool) (err error) {
 	if st.Identity, err = st.Identify(ctx, false); err != nil && st.Identity.Name != "" {
 		return err
 	}
-	_, fault := st.Store.Inspect(ctx, storage.InspectParams{})
+	_, fault := st.Store.Inspect(ctx, eventstore.InspectParams{})
 	switch {
 	case err != nil && isUnmigrated(fault):
 		// The database answers, so a second failure is not just a lost connection.
@@ -148,7 +148,7 @@ func (st *Store) identify(ctx context.Context, migrating bool) (err error) {
 		return err
 	case isUnmigrated(fault), !errors.Is(fault, outbox.ErrUnusable):
 		return err
-	case migrating && st.Identity.Name != "" && !errors.Is(fault, storage.ErrImitation):
+	case migrating && st.Identity.Name != "" && !errors.Is(fault, eventstore.ErrImitation):
 		return nil // a migration may rename the service, and a rollback finds newer tables
 	}
 	return fault

@@ -9,7 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
@@ -121,7 +121,7 @@ func (st *Store) Summarise(
 	reader := survey.NewReader(st.Store, consumers)
 	reader.Service = service
 	s := &survey.Survey{Now: now, Limit: limit}
-	err = reader.ReadOutbox(ctx, s, storage.StatePending, storage.StateDead)
+	err = reader.ReadOutbox(ctx, s, eventstore.StatePending, eventstore.StateDead)
 	if err != nil {
 		return Summary{}, err
 	}

@@ -8,17 +8,14 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
-
-// JobStore is the generated store of a catalogue with jobs.
-type JobStore interface {
-	jobs.Store
-	JobTypes() []*jobs.Type
-}
 
 // Row identifies a selected event, dead message or job. Seq is a dead message's number.
 type Row struct {
@@ -41,14 +38,14 @@ func sortRows(rows []Row) {
 	slices.SortFunc(rows, func(a, b Row) int { return cmp.Compare(a.Seq, b.Seq) })
 }
 
-// Change is an operation on many rows. For dead messages the store must be an inboxstore.Operator,
-// and for jobs a JobStore.
+// Change is an operation on many rows. For dead messages the store must be an consumerstore.Store,
+// and for jobs a *parts.Store.
 type Change struct {
 	Noun, Done string // as in "1 dead letter was replayed"
 	// Select returns the eligible rows, in list order.
-	Select func(context.Context, storage.Operator, Selection) ([]Row, error)
+	Select func(context.Context, *parts.Store, Selection) ([]Row, error)
 	// Apply returns the number of rows that it changed.
-	Apply func(context.Context, storage.Operator, []Row) (int, error)
+	Apply func(context.Context, *parts.Store, []Row) (int, error)
 }
 
 // Changes holds the changes by command name.
@@ -81,8 +78,8 @@ func position(r Row) storage.Position { return r.Position }
 func number(r Row) int64              { return r.Seq }
 func id(r Row) outbox.ID              { return r.Event }
 
-func deadLetters(ctx context.Context, o storage.Operator, s Selection) (rows []Row, err error) {
-	err = EachEvent(ctx, o, storage.StateDead, s.Filter, func(e *storage.EventStatus) {
+func deadLetters(ctx context.Context, o *parts.Store, s Selection) (rows []Row, err error) {
+	err = EachEvent(ctx, o, eventstore.StateDead, s.Filter, func(e *eventstore.EventStatus) {
 		// The time of death also changes if a correction replaces the dead letter.
 		revision := e.At.UnixMicro() + int64(e.Replays)
 		rows = append(rows, Row{Position: e.Position, Revision: revision})
@@ -90,29 +87,29 @@ func deadLetters(ctx context.Context, o storage.Operator, s Selection) (rows []R
 	return rows, err
 }
 
-func replayLetters(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
+func replayLetters(ctx context.Context, o *parts.Store, rows []Row) (int, error) {
 	r, err := o.ReplayDeadLetters(ctx, storage.ReplayDeadLettersParams{At: column(rows, position)})
 	return r.Replayed, err
 }
 
-func discardLetters(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
+func discardLetters(ctx context.Context, o *parts.Store, rows []Row) (int, error) {
 	r, err := o.DiscardDeadLetters(ctx,
 		storage.DiscardDeadLettersParams{At: column(rows, position)})
 	return r.Discarded, err
 }
 
-func deadMessages(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
+func deadMessages(ctx context.Context, o *parts.Store, s Selection) ([]Row, error) {
 	return messagesWhere(ctx, o, s, func(inboxstore.DeadMessage) bool { return true })
 }
 
 var replayCandidates = unkeyed(deadMessages)
 
 // selectFunc is the type of Change.Select.
-type selectFunc = func(context.Context, storage.Operator, Selection) ([]Row, error)
+type selectFunc = func(context.Context, *parts.Store, Selection) ([]Row, error)
 
 // unkeyed selects for a change that takes no message out of its key's order, and so reserves none.
 func unkeyed(selectRows selectFunc) selectFunc {
-	return func(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
+	return func(ctx context.Context, o *parts.Store, s Selection) ([]Row, error) {
 		rows, err := selectRows(ctx, o, s)
 		for n := range rows {
 			rows[n].key = messageKey{}
@@ -125,19 +122,19 @@ func parkable(m inboxstore.DeadMessage) bool { return m.Blocking || m.Replays > 
 
 // heldMessages selects among both waiting and dead messages, unless the selection names a state.
 func heldMessages(eligible func(inboxstore.DeadMessage) bool) selectFunc {
-	return func(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
+	return func(ctx context.Context, o *parts.Store, s Selection) ([]Row, error) {
 		s.MessageState = cmp.Or(s.MessageState, inboxstore.StateAny)
 		return messagesWhere(ctx, o, s, eligible)
 	}
 }
 
 func messagesWhere(
-	ctx context.Context, o storage.Operator, s Selection,
+	ctx context.Context, o *parts.Store, s Selection,
 	eligible func(inboxstore.DeadMessage) bool,
 ) (rows []Row, err error) {
 	p := inboxstore.ListDeadMessagesParams{Filter: s.Messages(), Limit: BatchSize}
 	for {
-		page, err := o.(inboxstore.Operator).ListDeadMessages(ctx, p)
+		page, err := o.Inbox.ListDeadMessages(ctx, p)
 		for _, m := range page.Messages {
 			p.After = m.Number
 			if !eligible(m) {
@@ -154,19 +151,19 @@ func messagesWhere(
 	}
 }
 
-func replayMessages(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
-	r, err := o.(inboxstore.Operator).ReplayDeadMessages(ctx,
+func replayMessages(ctx context.Context, o *parts.Store, rows []Row) (int, error) {
+	r, err := o.Inbox.ReplayDeadMessages(ctx,
 		inboxstore.ReplayDeadMessagesParams{Numbers: column(rows, number)})
 	return r.Replaying, err
 }
 
-func retryMessages(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
+func retryMessages(ctx context.Context, o *parts.Store, rows []Row) (int, error) {
 	numbers, err := withOtherVersions(ctx, o, rows) // any of them may be first in the key
 	if err != nil {
 		return 0, err
 	}
-	r, err := o.(inboxstore.Operator).RetryWaitingMessages(ctx,
-		inboxstore.WaitingMessagesParams{Numbers: numbers})
+	r, err := o.Inbox.RetryWaitingMessages(ctx,
+		consumerstore.WaitingMessagesParams{Numbers: numbers})
 	return r.Changed, err
 }
 
@@ -180,8 +177,8 @@ func replayable(j jobs.Status, s Selection) bool {
 
 // waitingJobs selects jobs that are not yet due. A job that has never failed, or has been
 // rescheduled since, was delayed on purpose, so it needs its id, s.Delayed or StateDelayed.
-func waitingJobs(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
-	db := o.(JobStore).JobStore()
+func waitingJobs(ctx context.Context, o *parts.Store, s Selection) ([]Row, error) {
+	db := o.Jobs
 	now, err := db.Now(ctx)
 	if err != nil {
 		return nil, err
@@ -206,7 +203,7 @@ func waitingJobs(ctx context.Context, o storage.Operator, s Selection) ([]Row, e
 	return rows, nil
 }
 
-func unfinishedJobs(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
+func unfinishedJobs(ctx context.Context, o *parts.Store, s Selection) ([]Row, error) {
 	rows, err := jobsIn("", unfinished)(ctx, o, s)
 	for n := range rows {
 		rows[n].lastFirst = true
@@ -221,13 +218,13 @@ func deadJobs(eligible func(jobs.Status, Selection) bool) selectFunc {
 // jobsIn selects the eligible jobs, all of which have the given state or, if that is empty, are
 // unfinished. The database can then leave out the others.
 func jobsIn(state jobs.State, eligible func(jobs.Status, Selection) bool) selectFunc {
-	return func(ctx context.Context, o storage.Operator, s Selection) (rows []Row, err error) {
+	return func(ctx context.Context, o *parts.Store, s Selection) (rows []Row, err error) {
 		f := s.Jobs()
 		if f.State != "" && state != "" && f.State != state {
 			return nil, nil
 		}
 		f.State, f.Unfinished = cmp.Or(f.State, state), state == ""
-		for j, err := range s.ListJobs(ctx, o.(JobStore), f) {
+		for j, err := range s.ListJobs(ctx, o, f) {
 			if err != nil {
 				return nil, err
 			}
@@ -244,7 +241,7 @@ func jobsIn(state jobs.State, eligible func(jobs.Status, Selection) bool) select
 }
 
 func onJobs(apply func(jobs.Operator, context.Context, ...outbox.ID) (int, error)) applyFunc {
-	return func(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
-		return apply(jobs.OperatorOf(o.(JobStore)), ctx, column(rows, id)...)
+	return func(ctx context.Context, o *parts.Store, rows []Row) (int, error) {
+		return apply(jobs.OperatorOf(o), ctx, column(rows, id)...)
 	}
 }

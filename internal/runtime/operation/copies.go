@@ -5,9 +5,11 @@ import (
 	"context"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // The copies for independent consumers have their own ids and keys. An operator knows those of the
@@ -19,10 +21,10 @@ const copySample = 10_000
 // withCopies returns filters that together select the events of f and their copies. No event
 // matches more than one of them.
 func withCopies(
-	ctx context.Context, o storage.Operator, state storage.State, f storage.Filter,
+	ctx context.Context, o *parts.Store, state eventstore.State, f storage.Filter,
 ) ([]storage.Filter, error) {
 	if f.Key == "" && len(f.IDs) == 0 ||
-		state != storage.StatePending && state != storage.StateDead {
+		state != eventstore.StatePending && state != eventstore.StateDead {
 		return []storage.Filter{f}, nil
 	}
 	consumers, err := consumersWithCopies(ctx, o, state)
@@ -47,12 +49,12 @@ func withCopies(
 // consumersWithCopies returns the consumers that may have copies in a state. It asks the database,
 // because a consumer that has been removed can still have some.
 func consumersWithCopies(
-	ctx context.Context, o storage.Operator, state storage.State,
+	ctx context.Context, o *parts.Store, state eventstore.State,
 ) (names []string, _ error) {
-	if contract.Of(o).Inbox == nil {
+	if o.Inbox == nil {
 		return nil, nil
 	}
-	r, err := o.CountEvents(ctx, storage.CountEventsParams{State: state, Limit: copySample})
+	r, err := o.CountEvents(ctx, eventstore.CountEventsParams{State: state, Limit: copySample})
 	counted := 0
 	for _, c := range r.Counts {
 		counted += c.Events
@@ -61,7 +63,7 @@ func consumersWithCopies(
 		}
 	}
 	if counted >= copySample {
-		for _, c := range contract.Of(o).Consumers() {
+		for _, c := range declared.Consumers(o) {
 			names = append(names, c.Name)
 		}
 	}
@@ -71,8 +73,8 @@ func consumersWithCopies(
 
 // findAny returns a page of the events that match any of the filters, which replace p.Filter.
 func findAny(
-	ctx context.Context, o storage.Operator, p storage.FindEventsParams, filters []storage.Filter,
-) (page storage.FindEventsResult, _ error) {
+	ctx context.Context, o *parts.Store, p eventstore.FindEventsParams, filters []storage.Filter,
+) (page eventstore.FindEventsResult, _ error) {
 	for _, p.Filter = range filters {
 		r, err := FindPage(ctx, o, p)
 		if err != nil || len(filters) == 1 {
@@ -80,8 +82,8 @@ func findAny(
 		}
 		page.Events = append(page.Events, r.Events...)
 	}
-	slices.SortFunc(page.Events, func(a, b storage.EventStatus) int {
-		if p.State == storage.StatePending {
+	slices.SortFunc(page.Events, func(a, b eventstore.EventStatus) int {
+		if p.State == eventstore.StatePending {
 			return cmp.Compare(a.Seq, b.Seq)
 		}
 		return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Seq, b.Seq))
@@ -92,14 +94,14 @@ func findAny(
 
 // Count returns the number of events in a state that match a filter, including their copies.
 func Count(
-	ctx context.Context, o storage.Operator, state storage.State, f storage.Filter,
+	ctx context.Context, o *parts.Store, state eventstore.State, f storage.Filter,
 ) (n int, _ error) {
 	filters, err := withCopies(ctx, o, state, f)
 	if err != nil {
 		return 0, err
 	}
 	for _, f := range filters {
-		r, err := o.CountEvents(ctx, storage.CountEventsParams{State: state, Filter: f})
+		r, err := o.CountEvents(ctx, eventstore.CountEventsParams{State: state, Filter: f})
 		if err != nil {
 			return 0, err
 		}

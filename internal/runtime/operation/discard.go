@@ -7,15 +7,15 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/presence"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // discardCandidates also notes the parked messages whose keys are reserved. The command that has
 // parked them may still be waiting for their handlers, or may have been killed before they ended.
-func discardCandidates(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
+func discardCandidates(ctx context.Context, o *parts.Store, s Selection) ([]Row, error) {
 	parked := map[int64]messageKey{}
 	rows, err := messagesWhere(ctx, o, s, func(m inboxstore.DeadMessage) bool {
 		if !parkable(m) {
@@ -43,13 +43,14 @@ func discardCandidates(ctx context.Context, o storage.Operator, s Selection) ([]
 // reservedAmong returns those of the keys that a command has reserved. It finds none with older
 // generated code, or without the right to read reservations.
 func reservedAmong(
-	ctx context.Context, o storage.Operator, keys map[int64]messageKey,
+	ctx context.Context, o *parts.Store, keys map[int64]messageKey,
 ) (map[messageKey]bool, error) {
-	lists := contract.Of(o).NoticeLists
+	lists := o.Inbox
 	if lists == nil {
 		return nil, nil
 	}
-	keyOfNotice, notices := map[inboxstore.ReadAttemptsParams]messageKey{}, map[string][]outbox.ID{}
+	keyOfNotice, notices := map[consumerstore.ReadAttemptsParams]messageKey{},
+		map[string][]outbox.ID{}
 	for _, key := range keys {
 		m := key.message()
 		if notice := presence.Reservation(&m); keyOfNotice[notice] != key {
@@ -67,7 +68,7 @@ func reservedAmong(
 				return nil, err
 			}
 			for id, r := range found {
-				notice := inboxstore.ReadAttemptsParams{Consumer: consumer, Event: id}
+				notice := consumerstore.ReadAttemptsParams{Consumer: consumer, Event: id}
 				reserved[keyOfNotice[notice]] = presence.IsReserved(r)
 			}
 		}
@@ -77,7 +78,7 @@ func reservedAmong(
 
 // addKeys gives a row without a key the key of any version of its event that a consumer may run,
 // because discarding a message discards all the versions. It returns the keys that it has added.
-func addKeys(ctx context.Context, o storage.Operator, rows []Row) (added []messageKey, _ error) {
+func addKeys(ctx context.Context, o *parts.Store, rows []Row) (added []messageKey, _ error) {
 	for batch := range slices.Chunk(rows, BatchSize) {
 		events, keys := map[int64]messageKey{}, map[messageKey]messageKey{}
 		s := Selection{IDs: column(batch, id), MessageState: inboxstore.StateAny}
@@ -104,7 +105,7 @@ func addKeys(ctx context.Context, o storage.Operator, rows []Row) (added []messa
 // Another command can replay a parked message at any time, and parked messages have no reservation.
 // The first round therefore skips replays, and a second one reserves their keys and parks them.
 func discardMessages(
-	ctx context.Context, o storage.Operator, rows []Row, messages []inboxstore.DeadMessage,
+	ctx context.Context, o *parts.Store, rows []Row, messages []inboxstore.DeadMessage,
 ) (discarded int, _ error) {
 	var replayed []messageKey
 	rows, keys := slices.Clone(rows), Keys{store: o}
@@ -123,7 +124,7 @@ func discardMessages(
 		if err != nil {
 			return discarded, err
 		}
-		r, err := o.(inboxstore.Operator).DiscardDeadMessages(ctx,
+		r, err := o.Inbox.DiscardDeadMessages(ctx,
 			inboxstore.DiscardDeadMessagesParams{Numbers: column(rows, number),
 				SkipReplays: round == 1})
 		discarded += r.Discarded
@@ -135,9 +136,9 @@ func discardMessages(
 }
 
 // parkActive parks the rows that a consumer may run, if the store and the database's role can.
-func parkActive(ctx context.Context, o storage.Operator, rows []Row) error {
+func parkActive(ctx context.Context, o *parts.Store, rows []Row) error {
 	rows = slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.key == messageKey{} })
-	messages, err := messagesOf(ctx, contract.Of(o).Inbox, rows)
+	messages, err := messagesOf(ctx, o.Inbox, rows)
 	if len(messages) > 0 {
 		_, err = parkMessages(ctx, o, rows, messages)
 	}
@@ -150,7 +151,7 @@ func parkActive(ctx context.Context, o storage.Operator, rows []Row) error {
 // settleParked waits for the handlers of unsettled rows, and deletes the messages that they have
 // applied. Any of a key's parked messages may be the one that was running.
 func settleParked(
-	ctx context.Context, o storage.Operator, rows []Row, messages []inboxstore.DeadMessage,
+	ctx context.Context, o *parts.Store, rows []Row, messages []inboxstore.DeadMessage,
 ) error {
 	isUnsettled := map[int64]bool{}
 	for _, row := range rows {

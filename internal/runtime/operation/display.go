@@ -11,15 +11,15 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/received"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // JobType returns the type with the given name and version, or nil.
-func JobType(store JobStore, name string) *jobs.Type {
-	for _, t := range store.JobTypes() {
+func JobType(store *parts.Store, name string) *jobs.Type {
+	for _, t := range jobs.TypesOf(store) {
 		if t.String() == name {
 			return t
 		}
@@ -47,8 +47,8 @@ func ResultOf(t *jobs.Type) scrub.Schema {
 }
 
 // MessageError returns the stored error of an event or message, masked unless it has been cleaned.
-func MessageError(m *outbox.Message, text string, reveal bool) string {
-	return scrub.Shown(text, scrub.Event(m.TypeName(), nil), reveal)
+func MessageError(typeName, text string, reveal bool) string {
+	return scrub.Shown(text, scrub.Event(typeName, nil), reveal)
 }
 
 // searchTerm matches the start of a term. Values are not quoted, so it may run to the end.

@@ -6,9 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Propagated lists the headers that a catalogue propagates, sorted. They are not for personal data,
@@ -16,20 +18,19 @@ import (
 type Propagated []string
 
 // PropagatedBy returns the propagated headers of a generated store's catalogue.
-func PropagatedBy(store storage.Operator) (names Propagated) {
-	if catalogue := contract.Of(store).Catalogue; catalogue != nil {
-		declared := catalogue.DeclaredHandlers()
-		for _, t := range declared.Types {
+func PropagatedBy(store *parts.Store) (names Propagated) {
+	if handlers, ok := declared.Handlers(store); ok {
+		for _, t := range handlers.Types {
 			names = append(names, strings.Fields(t.Propagate)...)
 		}
-		for _, c := range declared.Consumers {
+		for _, c := range handlers.Consumers {
 			if c.Inbox != nil {
 				names = append(names, c.Inbox.Config().Propagate...)
 			}
 		}
 	}
-	if store, ok := store.(JobStore); ok {
-		for _, t := range store.JobTypes() {
+	if store.Jobs != nil {
+		for _, t := range jobs.TypesOf(store) {
 			names = append(names, t.Propagate...)
 		}
 	}

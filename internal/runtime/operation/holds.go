@@ -6,9 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 var (
@@ -20,7 +22,7 @@ var (
 const finishTimeout = 20 * time.Second
 
 // applyFunc is the type of Change.Apply.
-type applyFunc = func(context.Context, storage.Operator, []Row) (int, error)
+type applyFunc = func(context.Context, *parts.Store, []Row) (int, error)
 
 // notBegun is the error of a batch that has changed nothing, so its keys can be released.
 type notBegun struct{ error }
@@ -32,10 +34,10 @@ func (e notBegun) Unwrap() error { return e.error }
 // been stopped or removed. If the command is interrupted, a batch that has begun is finished,
 // because its keys would otherwise have to stay reserved.
 func releasingKeys(
-	apply func(context.Context, storage.Operator, []Row, []inboxstore.DeadMessage) (int, error),
+	apply func(context.Context, *parts.Store, []Row, []inboxstore.DeadMessage) (int, error),
 ) applyFunc {
-	return func(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
-		messages, err := messagesOf(ctx, contract.Of(o).Inbox, rows)
+	return func(ctx context.Context, o *parts.Store, rows []Row) (int, error) {
+		messages, err := messagesOf(ctx, o.Inbox, rows)
 		if err != nil {
 			return 0, notBegun{err}
 		}
@@ -83,10 +85,10 @@ func outlast(parent context.Context, d time.Duration) (context.Context, context.
 }
 
 // reserverOf returns the commands of any inbox of a generated store, or nil if it declares none.
-func reserverOf(o storage.Operator) inboxstore.Commands {
-	for _, c := range contract.Of(o).Consumers() {
-		if i, ok := c.Inbox.(inboxstore.Commanded); ok {
-			return i.Commands()
+func reserverOf(o *parts.Store) *inbox.Commands {
+	for _, c := range declared.Consumers(o) {
+		if commands := declared.CommandsOf(c.Inbox); commands != nil {
+			return commands
 		}
 	}
 	return nil
@@ -94,7 +96,7 @@ func reserverOf(o storage.Operator) inboxstore.Commands {
 
 // messagesOf returns the messages of those rows that are still stored, in order.
 func messagesOf(
-	ctx context.Context, o inboxstore.Operator, rows []Row,
+	ctx context.Context, o consumerstore.Store, rows []Row,
 ) (all []inboxstore.DeadMessage, _ error) {
 	rows = slices.Clone(rows)
 	sortRows(rows)
@@ -121,7 +123,7 @@ func messagesOf(
 
 // withOtherVersions returns the numbers of the rows, and of those other versions of their events
 // that wait for the same consumer.
-func withOtherVersions(ctx context.Context, o storage.Operator, rows []Row) ([]int64, error) {
+func withOtherVersions(ctx context.Context, o *parts.Store, rows []Row) ([]int64, error) {
 	selected := map[int64]bool{}
 	for _, row := range rows {
 		selected[row.Seq] = true

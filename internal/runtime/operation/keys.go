@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -75,7 +75,7 @@ func sortByKey(rows []Row) {
 // Keys holds the reservations of a change that is under way. The zero value has none.
 type Keys struct {
 	change   Change
-	store    storage.Operator
+	store    *parts.Store
 	rest     []Row
 	reserved []messageKey // the first keys of rest
 	renewed  time.Time

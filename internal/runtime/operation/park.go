@@ -6,18 +6,18 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 // parkMessages parks messages, and waits for the handlers that were running for them. It deletes
 // the messages whose events have been applied, and does not count them. A consumer would delete
 // them only at the end of a page.
 func parkMessages(
-	ctx context.Context, o storage.Operator, rows []Row, messages []inboxstore.DeadMessage,
+	ctx context.Context, o *parts.Store, rows []Row, messages []inboxstore.DeadMessage,
 ) (int, error) {
-	store := contract.Of(o).Inbox
+	store := o.Inbox
 	parked, err := parkInParts(ctx, store, rows, len(rows))
 	// A server can limit the size or duration of a transaction, as MySQL's group replication does.
 	// Each key's rows are in descending order, so its first message is then parked last.
@@ -41,9 +41,9 @@ func parkMessages(
 }
 
 // deleteApplied deletes the messages of events that have been applied.
-func deleteApplied(ctx context.Context, o storage.Operator, numbers []int64) (err error) {
+func deleteApplied(ctx context.Context, o *parts.Store, numbers []int64) (err error) {
 	if len(numbers) > 0 {
-		_, err = o.(inboxstore.Operator).DiscardDeadMessages(ctx,
+		_, err = o.Inbox.DiscardDeadMessages(ctx,
 			inboxstore.DiscardDeadMessagesParams{Numbers: numbers})
 	}
 	return err
@@ -51,10 +51,10 @@ func deleteApplied(ctx context.Context, o storage.Operator, numbers []int64) (er
 
 // parkInParts parks size rows in each transaction.
 func parkInParts(
-	ctx context.Context, store inboxstore.Operator, rows []Row, size int,
+	ctx context.Context, store consumerstore.Store, rows []Row, size int,
 ) (parked int, _ error) {
 	for part := range slices.Chunk(column(rows, number), size) {
-		r, err := store.ParkWaitingMessages(ctx, inboxstore.WaitingMessagesParams{Numbers: part})
+		r, err := store.ParkWaitingMessages(ctx, consumerstore.WaitingMessagesParams{Numbers: part})
 		parked += r.Changed
 		if err != nil {
 			return parked, err
@@ -67,7 +67,7 @@ func parkInParts(
 // messages is being handled. A consumer applies each series in order, so the search ends at the
 // first message of a series that is neither running nor applied.
 func findApplied(
-	ctx context.Context, o storage.Operator, messages []inboxstore.DeadMessage,
+	ctx context.Context, o *parts.Store, messages []inboxstore.DeadMessage,
 ) (applied []int64, _ error) {
 	type series struct {
 		messageKey
@@ -93,7 +93,7 @@ func findApplied(
 }
 
 // awaitHandler cannot wait in a store that declares no consumers.
-func awaitHandler(ctx context.Context, o storage.Operator, m inboxstore.DeadMessage) (bool, error) {
+func awaitHandler(ctx context.Context, o *parts.Store, m inboxstore.DeadMessage) (bool, error) {
 	if keys := reserverOf(o); keys != nil {
 		isApplied, err := keys.AwaitHandler(ctx, m)
 		if err != nil && ctx.Err() != nil {
@@ -102,11 +102,11 @@ func awaitHandler(ctx context.Context, o storage.Operator, m inboxstore.DeadMess
 		}
 		return isApplied, err
 	}
-	claims := contract.Of(o).Claims
+	claims := o.Inbox
 	if claims == nil {
 		return false, nil
 	}
 	r, err := claims.Handled(ctx,
-		inboxstore.HandledParams{Consumer: m.Consumer, Event: m.RecordID()})
+		consumerstore.HandledParams{Consumer: m.Consumer, Event: m.RecordID()})
 	return r.Handled, err
 }

@@ -6,22 +6,23 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // AwaitsRetry reports whether a pending event has failed and is not yet due again.
-func AwaitsRetry(e *storage.EventStatus) bool {
+func AwaitsRetry(e *eventstore.EventStatus) bool {
 	return !e.NextAt.IsZero() && (e.Attempts > 0 || e.Error != "")
 }
 
-func hasFailed(e *storage.EventStatus) bool { return e.Error != "" }
-func anyEvent(*storage.EventStatus) bool    { return true }
+func hasFailed(e *eventstore.EventStatus) bool { return e.Error != "" }
+func anyEvent(*eventstore.EventStatus) bool    { return true }
 
-func pendingEvents(eligible func(*storage.EventStatus) bool) selectFunc {
-	return func(ctx context.Context, o storage.Operator, s Selection) (rows []Row, err error) {
-		err = EachEvent(ctx, o, storage.StatePending, s.Filter, func(e *storage.EventStatus) {
+func pendingEvents(eligible func(*eventstore.EventStatus) bool) selectFunc {
+	return func(ctx context.Context, o *parts.Store, s Selection) (rows []Row, err error) {
+		err = EachEvent(ctx, o, eventstore.StatePending, s.Filter, func(e *eventstore.EventStatus) {
 			if eligible(e) {
 				rows = append(rows, Row{Position: e.Position, Revision: int64(e.Replays)})
 			}
@@ -30,24 +31,24 @@ func pendingEvents(eligible func(*storage.EventStatus) bool) selectFunc {
 	}
 }
 
-func retryEvents(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
-	r, err := o.RetryEvents(ctx, storage.RetryEventsParams{At: column(rows, position)})
+func retryEvents(ctx context.Context, o *parts.Store, rows []Row) (int, error) {
+	r, err := o.RetryEvents(ctx, eventstore.RetryEventsParams{At: column(rows, position)})
 	return r.Retried, err
 }
 
-func resendEvents(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
-	store := contract.Of(o).Capture
+func resendEvents(ctx context.Context, o *parts.Store, rows []Row) (int, error) {
+	store := o.Capture
 	if store == nil {
 		return 0, errNotCaptured
 	}
-	r, err := store.ResendEvents(ctx, storage.ResendEventsParams{At: column(rows, position)})
-	if errors.Is(err, storage.ErrUnsupported) {
+	r, err := store.ResendEvents(ctx, eventstore.ResendEventsParams{At: column(rows, position)})
+	if errors.Is(err, eventstore.ErrUnsupported) {
 		err = errNotCaptured
 	}
 	return r.Resent, err
 }
 
-var errNotCaptured = fmt.Errorf("%w: relay.mode is not debezium", storage.ErrUnsupported)
+var errNotCaptured = fmt.Errorf("%w: relay.mode is not debezium", eventstore.ErrUnsupported)
 
 // handoverTimeout covers the heartbeat for which a shard has no owner as it passes between relays.
 const handoverTimeout = 15 * time.Second
@@ -58,8 +59,8 @@ var errNoOwner = errors.New("no running relay owns the event's shard; " +
 // parkEvents settles pending events as dead letters, on behalf of the relays that own them. A relay
 // resumes the key once it finds its first event gone. If it is publishing that event meanwhile, its
 // own settle changes nothing.
-func parkEvents(ctx context.Context, o storage.Operator, rows []Row) (parked int, err error) {
-	store := contract.Of(o).Relay
+func parkEvents(ctx context.Context, o *parts.Store, rows []Row) (parked int, err error) {
+	store := o.Relay
 	if store == nil {
 		return 0, errNotCaptured
 	}
@@ -68,7 +69,7 @@ func parkEvents(ctx context.Context, o storage.Operator, rows []Row) (parked int
 		if err != nil || len(moves) == 0 {
 			return parked, err
 		}
-		list, err := o.ListShards(ctx, storage.ListShardsParams{})
+		list, err := o.ListShards(ctx, eventstore.ListShardsParams{})
 		if err != nil {
 			return parked, err
 		}
@@ -81,8 +82,8 @@ func parkEvents(ctx context.Context, o storage.Operator, rows []Row) (parked int
 			if s.Fence == 0 {
 				return parked, errNotCaptured
 			}
-			r, err := store.Settle(ctx, storage.SettleParams{
-				Relay: s.Relay, Owned: []storage.Ownership{{Shard: s.Shard, Fence: s.Fence}},
+			r, err := store.Settle(ctx, eventstore.SettleParams{
+				Relay: s.Relay, Owned: []eventstore.Ownership{{Shard: s.Shard, Fence: s.Fence}},
 				DeadLetters: moves[s.Shard],
 			})
 			parked += r.DeadLetters
@@ -107,18 +108,22 @@ func parkEvents(ctx context.Context, o storage.Operator, rows []Row) (parked int
 
 // movesByShard reads the attempts and errors of the rows that are still pending.
 func movesByShard(
-	ctx context.Context, o storage.Operator, rows []Row,
-) (map[int32][]storage.DeadLetterMove, error) {
+	ctx context.Context, o *parts.Store, rows []Row,
+) (map[int32][]eventstore.DeadLetterMove, error) {
 	selected := map[storage.Position]bool{}
 	for _, row := range rows {
 		selected[row.Position] = true
 	}
-	moves := map[int32][]storage.DeadLetterMove{}
+	moves := map[int32][]eventstore.DeadLetterMove{}
 	filter := storage.Filter{IDs: column(rows, id)}
-	return moves, EachEvent(ctx, o, storage.StatePending, filter, func(e *storage.EventStatus) {
+	return moves, EachEvent(ctx, o, eventstore.StatePending, filter, func(
+		e *eventstore.EventStatus,
+	) {
 		if selected[e.Position] {
 			moves[e.Shard] = append(moves[e.Shard],
-				storage.DeadLetterMove{Position: e.Position, Attempts: e.Attempts, Error: e.Error})
+				eventstore.DeadLetterMove{
+					Position: e.Position, Attempts: e.Attempts, Error: e.Error,
+				})
 		}
 	})
 }

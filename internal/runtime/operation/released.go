@@ -6,28 +6,30 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // ListMessages lists a page of messages for an operator to read. The store must be an
-// inboxstore.Operator.
+// consumerstore.Store.
 //
 // Without a broker, the outbox's row holds a blocked message's key, and the consumer does not learn
 // that events park has released it. ListMessages therefore clears Blocking if that row has become a
 // dead letter. The stored message must stay as it is, because a consumer would skip the replayed
 // dead letter of a parked message.
 func ListMessages(
-	ctx context.Context, o storage.Operator, p inboxstore.ListDeadMessagesParams,
+	ctx context.Context, o *parts.Store, p inboxstore.ListDeadMessagesParams,
 ) (inboxstore.ListDeadMessagesResult, error) {
-	page, err := o.(inboxstore.Operator).ListDeadMessages(ctx, p)
+	page, err := o.Inbox.ListDeadMessages(ctx, p)
 	ClearReleased(ctx, o, page.Messages)
 	return page, err
 }
 
 // ClearReleased makes the correction that ListMessages describes.
-func ClearReleased(ctx context.Context, o storage.Operator, messages []inboxstore.DeadMessage) {
+func ClearReleased(ctx context.Context, o *parts.Store, messages []inboxstore.DeadMessage) {
 	blocked := map[outbox.ID][]*inboxstore.DeadMessage{} // by the id of the event, and of its copy
 	for i, m := range messages {
 		if m.Blocking && !m.Waiting() {
@@ -42,7 +44,7 @@ func ClearReleased(ctx context.Context, o storage.Operator, messages []inboxstor
 
 	// A role that may not read dead letters can still list messages, so an error is ignored.
 	f := storage.Filter{IDs: slices.Collect(maps.Keys(blocked))}
-	_ = EachEvent(ctx, o, storage.StateDead, f, func(letter *storage.EventStatus) {
+	_ = EachEvent(ctx, o, eventstore.StateDead, f, func(letter *eventstore.EventStatus) {
 		for _, m := range blocked[letter.ID] {
 			m.Blocking = letter.Blocking
 		}

@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/received"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 // Retry says when a message's key is tried again. It is zero if no retry is planned.
@@ -19,19 +19,19 @@ type Retry struct {
 
 // HoldingConsumers returns the catalogue's consumers that never retry a message after giving up on
 // it, and keep its key waiting for an operator.
-func HoldingConsumers(o storage.Operator) map[string]bool {
+func HoldingConsumers(o *parts.Store) map[string]bool {
 	holding := map[string]bool{}
-	for _, c := range contract.Of(o).Consumers() {
+	for _, c := range declared.Consumers(o) {
 		if c.Inbox != nil {
 			config := c.Inbox.Config()
-			holding[c.Name] = inboxstore.Holds(&config)
+			holding[c.Name] = config.HoldsKeys()
 		}
 	}
 	return holding
 }
 
 // retryCandidates selects the failing messages that their consumers would retry.
-func retryCandidates(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
+func retryCandidates(ctx context.Context, o *parts.Store, s Selection) ([]Row, error) {
 	holding := HoldingConsumers(o)
 	isRetried := func(m inboxstore.DeadMessage) bool {
 		return m.Blocking && m.Error != "" && (m.Waiting() || !holding[m.Consumer])
@@ -40,8 +40,8 @@ func retryCandidates(ctx context.Context, o storage.Operator, s Selection) ([]Ro
 }
 
 // ReadRetry finds the next retry of a message that holds its key, or that waits behind another.
-func ReadRetry(ctx context.Context, o storage.Operator, d *inboxstore.DeadMessage) (Retry, error) {
-	store := contract.Of(o).Retries
+func ReadRetry(ctx context.Context, o *parts.Store, d *inboxstore.DeadMessage) (Retry, error) {
+	store := o.Inbox
 	if store == nil || !d.Blocking {
 		return Retry{}, nil
 	}

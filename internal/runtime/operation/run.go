@@ -7,7 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 )
 
 // BatchSize is how many rows are changed in one transaction. Each transaction waits for the disk,
@@ -19,8 +20,8 @@ const recordTimeout = 10 * time.Second
 
 // Entry is an entry in the audit log.
 type Entry struct {
-	storage.Action
-	Store storage.Operator
+	eventstore.Action
+	Store *parts.Store
 }
 
 // Add records that n more rows were changed or shown, even if ctx has ended.
@@ -28,7 +29,7 @@ func (e *Entry) Add(ctx context.Context, n int) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
 	e.Events += n
-	_, err := e.Store.RecordAction(ctx, storage.RecordActionParams{Action: e.Action})
+	_, err := e.Store.RecordAction(ctx, eventstore.RecordActionParams{Action: e.Action})
 	return err
 }
 
@@ -39,7 +40,7 @@ type Step func(ctx context.Context, limit int) (changed int, more bool, err erro
 // that it reserves meanwhile. It selects all its rows before it changes any. Rows that match later,
 // such as a replayed event that dies again, are left alone whatever the clock says.
 func (c Change) Step(
-	o storage.Operator, selectAll func(context.Context) ([]Row, error),
+	o *parts.Store, selectAll func(context.Context) ([]Row, error),
 ) (Step, *Keys) {
 	k := &Keys{change: c, store: o}
 	var rows []Row

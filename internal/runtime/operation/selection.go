@@ -13,11 +13,12 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/sizing"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Selection selects events, dead messages or jobs.
@@ -39,8 +40,8 @@ func (s Selection) Messages() inboxstore.Filter {
 
 // Jobs returns the filter for jobs. It cannot tell ready jobs from delayed ones, so pass it to
 // ListJobs.
-func (s Selection) Jobs() jobstore.Filter {
-	f := jobstore.Filter{
+func (s Selection) Jobs() jobs.Filter {
+	f := jobs.Filter{
 		IDs: s.IDs, Queue: s.Queue, Type: s.Type, Version: int(s.Version), Key: s.Key,
 		State: s.State, Since: s.Since, Before: s.Before, Header: s.Header,
 		Error: s.Error, ErrorParts: s.ErrorParts,
@@ -59,14 +60,14 @@ func (s Selection) Jobs() jobstore.Filter {
 
 // ListJobs yields the selected jobs. f is the result of s.Jobs, with any options for paging.
 func (s Selection) ListJobs(
-	ctx context.Context, store jobs.Store, f jobstore.Filter,
+	ctx context.Context, store *parts.Store, f jobs.Filter,
 ) iter.Seq2[jobs.Status, error] {
 	all := jobs.OperatorOf(store).List(ctx, f)
 	if s.State != StateDelayed && s.State != jobs.StateReady {
 		return all
 	}
 	return func(yield func(jobs.Status, error) bool) {
-		now, err := store.JobStore().Now(ctx)
+		now, err := store.Jobs.Now(ctx)
 		if err != nil {
 			yield(jobs.Status{}, err)
 			return
@@ -99,7 +100,7 @@ func ParseType(text string) (string, int32, error) {
 	if !strings.Contains(text, "@") {
 		return text, 0, nil
 	}
-	name, version, err := storage.ParseTypeName(text)
+	name, version, err := eventstore.ParseTypeName(text)
 	if version > math.MaxInt32 {
 		err = fmt.Errorf("version %d is too large", version)
 	}
@@ -108,7 +109,7 @@ func ParseType(text string) (string, int32, error) {
 
 // Now returns the database's time. On a standby, or with a role that may only read, it returns the
 // local time and calls warn with the reason why a relay could not use the connection.
-func Now(ctx context.Context, o storage.Operator, warn func(error)) (time.Time, error) {
+func Now(ctx context.Context, o *parts.Store, warn func(error)) (time.Time, error) {
 	now, err := NowInService(ctx, o, warn)
 	if handlertx.IsReadOnly(err) {
 		warn(err)
@@ -118,12 +119,12 @@ func Now(ctx context.Context, o storage.Operator, warn func(error)) (time.Time, 
 }
 
 // NowInService is like Now, but fails on a PostgreSQL standby, which has no processes' reports.
-func NowInService(ctx context.Context, o storage.Operator, warn func(error)) (time.Time, error) {
-	state, err := o.Inspect(ctx, storage.InspectParams{})
+func NowInService(ctx context.Context, o *parts.Store, warn func(error)) (time.Time, error) {
+	state, err := o.Inspect(ctx, eventstore.InspectParams{})
 	if err == nil || errors.Is(err, outbox.ErrUnusable) {
 		return state.Now, err
 	}
-	if _, unread := o.ListShards(ctx, storage.ListShardsParams{}); unread != nil {
+	if _, unread := o.ListShards(ctx, eventstore.ListShardsParams{}); unread != nil {
 		return time.Time{}, err
 	}
 	warn(err)
@@ -132,11 +133,11 @@ func NowInService(ctx context.Context, o storage.Operator, warn func(error)) (ti
 
 // Find returns a page of events, including their copies for independent consumers.
 func Find(
-	ctx context.Context, o storage.Operator, p storage.FindEventsParams,
-) (storage.FindEventsResult, error) {
+	ctx context.Context, o *parts.Store, p eventstore.FindEventsParams,
+) (eventstore.FindEventsResult, error) {
 	filters, err := withCopies(ctx, o, p.State, p.Filter)
 	if err != nil {
-		return storage.FindEventsResult{}, err
+		return eventstore.FindEventsResult{}, err
 	}
 	return findAny(ctx, o, p, filters)
 }
@@ -145,11 +146,11 @@ func Find(
 // Since, but a database may seek to only one of them and scan from there. FindPage sets both to the
 // later one.
 func FindPage(
-	ctx context.Context, o storage.Operator, p storage.FindEventsParams,
-) (storage.FindEventsResult, error) {
-	if p.State == storage.StateDead || p.State == storage.StateDelayed { // always ordered by time
+	ctx context.Context, o *parts.Store, p eventstore.FindEventsParams,
+) (eventstore.FindEventsResult, error) {
+	if p.State == eventstore.StateDead || p.State == eventstore.StateDelayed { // always ordered by time
 		if p.After.At.Before(p.Filter.Since) {
-			p.After = storage.PageEnd{At: p.Filter.Since, Seq: math.MinInt64}
+			p.After = eventstore.PageEnd{At: p.Filter.Since, Seq: math.MinInt64}
 		}
 		p.Filter.Since = p.After.At
 	}
@@ -158,8 +159,8 @@ func FindPage(
 
 // EachPage calls f with each page of events, until f returns false or there are no more.
 func EachPage(
-	ctx context.Context, o storage.Operator, p storage.FindEventsParams,
-	f func([]storage.EventStatus) (bool, error),
+	ctx context.Context, o *parts.Store, p eventstore.FindEventsParams,
+	f func([]eventstore.EventStatus) (bool, error),
 ) error {
 	filters, err := withCopies(ctx, o, p.State, p.Filter)
 	if err != nil {
@@ -173,36 +174,36 @@ func EachPage(
 		if more, err := f(events); err != nil || !more || !hasMore {
 			return err
 		}
-		p.After = storage.FindEventsResult{Events: events}.End(p.After)
+		p.After = eventstore.FindEventsResult{Events: events}.End(p.After)
 	}
 }
 
 // findWithinBytes is findAny, but returns a shorter page if its payloads are large. It reports
 // whether more events may follow.
 func findWithinBytes(
-	ctx context.Context, o storage.Operator, p storage.FindEventsParams, filters []storage.Filter,
-) ([]storage.EventStatus, bool, error) {
+	ctx context.Context, o *parts.Store, p eventstore.FindEventsParams, filters []storage.Filter,
+) ([]eventstore.EventStatus, bool, error) {
 	if !p.Payloads {
 		page, err := findAny(ctx, o, p, filters)
 		return page.Events, len(page.Events) == p.Limit, err
 	}
 
-	read := func(limit, maxPayload int) ([]storage.EventStatus, error) {
+	read := func(limit, maxPayload int) ([]eventstore.EventStatus, error) {
 		p.Limit, p.MaxPayload = limit, maxPayload
 		page, err := findAny(ctx, o, p, filters)
 		return page.Events, err
 	}
 	return sizing.Page(ctx, p.Limit, read,
-		func(e storage.EventStatus) (int, int) { return len(e.Payload), e.Omitted })
+		func(e eventstore.EventStatus) (int, int) { return len(e.Payload), e.Omitted })
 }
 
 // EachEvent visits the events that are in a state and match a filter, without their payloads.
 func EachEvent(
-	ctx context.Context, o storage.Operator, state storage.State, f storage.Filter,
-	visit func(*storage.EventStatus),
+	ctx context.Context, o *parts.Store, state eventstore.State, f storage.Filter,
+	visit func(*eventstore.EventStatus),
 ) error {
-	p := storage.FindEventsParams{State: state, Filter: f, Limit: BatchSize}
-	return EachPage(ctx, o, p, func(events []storage.EventStatus) (bool, error) {
+	p := eventstore.FindEventsParams{State: state, Filter: f, Limit: BatchSize}
+	return EachPage(ctx, o, p, func(events []eventstore.EventStatus) (bool, error) {
 		for i := range events {
 			visit(&events[i])
 		}
@@ -211,12 +212,12 @@ func EachEvent(
 }
 
 // Cursor returns the end of a page as text.
-func Cursor(p storage.PageEnd) string {
+func Cursor(p eventstore.PageEnd) string {
 	return p.At.UTC().Format(time.RFC3339Nano) + "," + strconv.FormatInt(p.Seq, 10)
 }
 
 // ParseCursor is the inverse of Cursor. The empty string is the start of the first page.
-func ParseCursor(text string) (p storage.PageEnd, err error) {
+func ParseCursor(text string) (p eventstore.PageEnd, err error) {
 	if text == "" {
 		return p, nil
 	}

@@ -3,8 +3,8 @@ package operation
 import (
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
@@ -12,8 +12,8 @@ import (
 // the words that docs/start/concepts.md and docs/reference/running.md define.
 
 // EventState returns the word for an event's state.
-func EventState(e *storage.EventStatus) string {
-	if e.State == storage.StatePending && AwaitsRetry(e) {
+func EventState(e *eventstore.EventStatus) string {
+	if e.State == eventstore.StatePending && AwaitsRetry(e) {
 		return "retrying"
 	}
 	return string(e.State)
@@ -36,7 +36,7 @@ func MessageState(d *inboxstore.DeadMessage) string {
 }
 
 // These states divide the stored states ready and dead, so that each job has exactly one of
-// JobStates. The counts of jobstore.Backlog divide them in the same way.
+// JobStates. The counts of jobs.Backlog divide them in the same way.
 const (
 	StateDelayed   jobs.State = "delayed"   // stored as ready, but is not due and has not failed
 	StateRetrying  jobs.State = "retrying"  // stored as ready, and has failed

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Notices and announcements have the same lease. An idle store among several gets renewals only
@@ -24,7 +24,7 @@ const (
 
 // Poll asks the processes that use an idle store to renew a notice or announcement of the given
 // age, unless an earlier poll is unanswered. It reports whether an answer may still come.
-func (n *Notices[Tx]) Poll(ctx context.Context, id storage.ID, age time.Duration) (bool, error) {
+func (n *Notices) Poll(ctx context.Context, id storage.ID, age time.Duration) (bool, error) {
 	common, poll := env.From(ctx).Shared, notice{Consumer: polls, Event: id}
 	if common == nil {
 		return false, nil
@@ -36,7 +36,7 @@ func (n *Notices[Tx]) Poll(ctx context.Context, id storage.ID, age time.Duration
 		}
 		return polled < lease+2*common.PollInterval(), err
 	}
-	err = n.transact(ctx, func(tx Tx) error {
+	err = n.transact(ctx, func(tx any) error {
 		_, err := n.increment(ctx, tx, poll)
 		return err
 	})

@@ -10,8 +10,11 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // The kinds of notice. The store's method Forget deletes a notice after a week without renewal.
@@ -33,16 +36,16 @@ const (
 )
 
 // notice is the key of a notice's row.
-type notice = inboxstore.ReadAttemptsParams
+type notice = consumerstore.ReadAttemptsParams
 
 func noticeOf(kind, consumer, subject string) notice {
 	return notice{Consumer: kind + consumer, Event: uuid.NewSHA1(uuid.Nil, []byte(subject))}
 }
 
 // Notices reads and writes the notices of one consumer in one store. It is safe for concurrent use.
-type Notices[Tx any] struct {
+type Notices struct {
 	consumer string
-	store    inboxstore.Store[Tx]
+	store    consumerstore.Store
 	handled  func(context.Context) (Handled, error)
 	counts   Stopwatch[notice]
 	ignored  sync.Map // when this process last renewed ignores, by event
@@ -54,29 +57,29 @@ type Notices[Tx any] struct {
 }
 
 // NewNotices returns a consumer's notices. It calls handled before each announcement.
-func NewNotices[Tx any](
-	consumer string, store inboxstore.Store[Tx], handled func(context.Context) (Handled, error),
-) *Notices[Tx] {
-	return &Notices[Tx]{consumer: consumer, store: store, handled: handled}
+func NewNotices(
+	consumer string, store consumerstore.Store, handled func(context.Context) (Handled, error),
+) *Notices {
+	return &Notices{consumer: consumer, store: store, handled: handled}
 }
 
-func (n *Notices[Tx]) key(kind, event string) notice { return noticeOf(kind, n.consumer, event) }
+func (n *Notices) key(kind, event string) notice { return noticeOf(kind, n.consumer, event) }
 
-func (n *Notices[Tx]) transact(ctx context.Context, run func(Tx) error) error {
+func (n *Notices) transact(ctx context.Context, run func(any) error) error {
 	_, err := n.store.InTx(ctx,
-		inboxstore.InTxParams[Tx]{Options: inboxstore.TxOptions{Idle: interval}, Run: run})
+		inboxstore.InTxParams[any]{Options: storage.TxOptions{Idle: interval}, Run: run})
 	return err
 }
 
 // increment renews a notice, and returns its new count.
-func (n *Notices[Tx]) increment(ctx context.Context, tx Tx, key notice) (int32, error) {
-	r, err := n.store.CountFailure(ctx, tx, inboxstore.CountFailureParams(key))
+func (n *Notices) increment(ctx context.Context, tx any, key notice) (int32, error) {
+	r, err := n.store.CountFailure(ctx, tx, consumerstore.CountFailureParams(key))
 	return r.Attempts, err
 }
 
 // renew increments notices in one transaction.
-func (n *Notices[Tx]) renew(ctx context.Context, keys ...notice) error {
-	err := n.transact(ctx, func(tx Tx) error {
+func (n *Notices) renew(ctx context.Context, keys ...notice) error {
+	err := n.transact(ctx, func(tx any) error {
 		for _, key := range keys {
 			if _, err := n.increment(ctx, tx, key); err != nil {
 				return fmt.Errorf("inbox: notify other releases: %w", err)
@@ -90,7 +93,7 @@ func (n *Notices[Tx]) renew(ctx context.Context, keys ...notice) error {
 
 // age returns the time since a notice was renewed. This process's own observation covers a
 // database clock that was set back.
-func (n *Notices[Tx]) age(ctx context.Context, key notice) (time.Duration, error) {
+func (n *Notices) age(ctx context.Context, key notice) (time.Duration, error) {
 	r, err := n.store.ReadAttempts(ctx, key)
 	if err != nil {
 		n.warnIfDenied(ctx, err)
@@ -105,13 +108,13 @@ func (n *Notices[Tx]) age(ctx context.Context, key notice) (time.Duration, error
 var errRollBack = errors.New("inbox: the notice was only a probe")
 
 // Probe returns the error that leaving and reading a notice would cause. It changes nothing.
-func (n *Notices[Tx]) Probe(ctx context.Context) error {
+func (n *Notices) Probe(ctx context.Context) error {
 	key := n.key(probes, "")
 	if _, err := n.store.ReadAttempts(ctx, key); err != nil {
 		return err
 	}
 
-	err := n.transact(ctx, func(tx Tx) error {
+	err := n.transact(ctx, func(tx any) error {
 		_, err := n.increment(ctx, tx, key)
 		return cmp.Or(err, errRollBack)
 	})
@@ -127,7 +130,7 @@ var noticeWarnings sync.Map
 // warnIfDenied logs that the role may not leave or read notices. Every use of the notices calls it,
 // so that a program without a service or inbox.Maintain reports the missing grant too. An inbox has
 // no logger of its own.
-func (n *Notices[Tx]) warnIfDenied(ctx context.Context, err error) {
+func (n *Notices) warnIfDenied(ctx context.Context, err error) {
 	if handlertx.IsDenied(err) {
 		w, _ := noticeWarnings.LoadOrStore(n.consumer, new(grantWarning))
 		w.(*grantWarning).log(ctx, slog.Default(), NoticesDenied, "consumer", n.consumer)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 )
 
 // Handled describes this release of a consumer.
@@ -19,7 +19,7 @@ type Handled struct {
 // Announce renews the notices of the events that this release handles, if that is due. Otherwise it
 // returns the error of the previous renewal. It waits for the first renewal: without the notices,
 // another release would acknowledge a message that this one has returned to the broker.
-func (n *Notices[Tx]) Announce(ctx context.Context) error {
+func (n *Notices) Announce(ctx context.Context) error {
 	n.mu.Lock()
 	if time.Since(n.announced) < interval {
 		n.mu.Unlock()
@@ -42,7 +42,7 @@ func (n *Notices[Tx]) Announce(ctx context.Context) error {
 }
 
 // lastError waits for the first announcement, and returns the error of the last one.
-func (n *Notices[Tx]) lastError(ctx context.Context) error {
+func (n *Notices) lastError(ctx context.Context) error {
 	select {
 	case <-n.first:
 	case <-ctx.Done():
@@ -54,7 +54,7 @@ func (n *Notices[Tx]) lastError(ctx context.Context) error {
 }
 
 // Reannounce is like Announce, but retries at once after a failure.
-func (n *Notices[Tx]) Reannounce(ctx context.Context) error {
+func (n *Notices) Reannounce(ctx context.Context) error {
 	n.mu.Lock()
 	if n.err != nil {
 		n.announced = time.Time{}
@@ -63,12 +63,12 @@ func (n *Notices[Tx]) Reannounce(ctx context.Context) error {
 	return n.Announce(ctx)
 }
 
-func (n *Notices[Tx]) renewHandled(ctx context.Context) error {
+func (n *Notices) renewHandled(ctx context.Context) error {
 	handled, err := n.handled(ctx)
 	if err != nil {
 		return err
 	}
-	err = n.transact(ctx, func(tx Tx) error {
+	err = n.transact(ctx, func(tx any) error {
 		older := false
 		for _, event := range handled.Events {
 			count, err := n.increment(ctx, tx, n.key(handles, event))
@@ -92,19 +92,19 @@ func (n *Notices[Tx]) renewHandled(ctx context.Context) error {
 }
 
 // mirror renews the notice respects, and reports whether it had fallen behind that of handles.
-func (n *Notices[Tx]) mirror(ctx context.Context, tx Tx, event string, want int32) (bool, error) {
+func (n *Notices) mirror(ctx context.Context, tx any, event string, want int32) (bool, error) {
 	key := n.key(respects, event)
 	count, err := n.increment(ctx, tx, key)
 	if err != nil || count == want {
 		return false, err
 	}
 	_, err = n.store.SetAttempts(ctx, tx,
-		inboxstore.SetAttemptsParams{Consumer: key.Consumer, Event: key.Event, Attempts: want})
+		consumerstore.SetAttemptsParams{Consumer: key.Consumer, Event: key.Event, Attempts: want})
 	return true, err
 }
 
 // HoldsIgnored reports whether a process that ignores holds has run within about a minute.
-func (n *Notices[Tx]) HoldsIgnored(ctx context.Context) (bool, error) {
+func (n *Notices) HoldsIgnored(ctx context.Context) (bool, error) {
 	if err := n.renewHandled(ctx); err != nil {
 		return false, err
 	}
@@ -114,7 +114,7 @@ func (n *Notices[Tx]) HoldsIgnored(ctx context.Context) (bool, error) {
 
 // Wanted reports whether a running release handles an event. It also returns how long ago any
 // release announced the event, or Absent.
-func (n *Notices[Tx]) Wanted(ctx context.Context, event string) (bool, time.Duration, error) {
+func (n *Notices) Wanted(ctx context.Context, event string) (bool, time.Duration, error) {
 	key := n.key(handles, event)
 	age, err := n.age(ctx, key)
 	if err != nil || age < lease || age >= env.SignTimeout {
@@ -126,7 +126,7 @@ func (n *Notices[Tx]) Wanted(ctx context.Context, event string) (bool, time.Dura
 
 // LastSeen returns how long ago any process announced one of the events, to within the lease. It
 // reports false if there is no record.
-func (n *Notices[Tx]) LastSeen(ctx context.Context, events []string) (time.Duration, bool, error) {
+func (n *Notices) LastSeen(ctx context.Context, events []string) (time.Duration, bool, error) {
 	ago := Absent
 	for _, event := range events {
 		age, err := n.age(ctx, n.key(handles, event))
@@ -145,7 +145,7 @@ func (n *Notices[Tx]) LastSeen(ctx context.Context, events []string) (time.Durat
 const ignoreInterval = time.Hour
 
 // AnnounceIgnored tells releases whose catalogue lacks an event that they may ignore it too.
-func (n *Notices[Tx]) AnnounceIgnored(ctx context.Context, event string) {
+func (n *Notices) AnnounceIgnored(ctx context.Context, event string) {
 	if at, ok := n.ignored.Load(event); !ok || time.Since(at.(time.Time)) > ignoreInterval {
 		n.ignored.Store(event, time.Now())
 		_ = n.renew(ctx, n.key(ignores, event)) // without the notice, they park the event
@@ -153,12 +153,12 @@ func (n *Notices[Tx]) AnnounceIgnored(ctx context.Context, event string) {
 }
 
 // Ignored reports whether a release has recently announced that it ignores an event.
-func (n *Notices[Tx]) Ignored(ctx context.Context, event string) (bool, error) {
+func (n *Notices) Ignored(ctx context.Context, event string) (bool, error) {
 	age, err := n.age(ctx, n.key(ignores, event))
 	return age < 2*ignoreInterval, err
 }
 
 // SinceFirstAsked returns the time since the first call for an event. It stores nothing.
-func (n *Notices[Tx]) SinceFirstAsked(event string) time.Duration {
+func (n *Notices) SinceFirstAsked(event string) time.Duration {
 	return n.counts.Unchanged(n.key("", event), 0)
 }

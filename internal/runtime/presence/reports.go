@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // Keep is how long a report or an announcement stays in a store without a renewal.
@@ -17,7 +17,7 @@ type announcement struct {
 	Receiver string              `json:"receiver,omitzero"` // see NewRoster
 }
 
-// record is a row of a storage.ProcessStore. A process's report has a Name, an announcement has
+// record is a row of a eventstore.ProcessStore. A process's report has a Name, an announcement has
 // Events, and the row of probeAnnouncements has neither.
 type record struct {
 	Name string `json:"name"`
@@ -26,7 +26,7 @@ type record struct {
 }
 
 // parseRecord decodes a row. An unreadable row has only its age.
-func parseRecord(row storage.Process) (r record) {
+func parseRecord(row eventstore.Process) (r record) {
 	if json.Unmarshal([]byte(row.Report), &r) != nil {
 		r = record{}
 	}
@@ -36,7 +36,9 @@ func parseRecord(row storage.Process) (r record) {
 
 // Reports returns the rows in which processes have recently reported on themselves. Package survey
 // defines their contents.
-func Reports(ctx context.Context, store storage.ProcessStore) (all []storage.Process, _ error) {
+func Reports(
+	ctx context.Context, store eventstore.ProcessStore,
+) (all []eventstore.Process, _ error) {
 	rows, err := store.ListProcesses(ctx)
 	for _, row := range rows {
 		if r := parseRecord(row); r.Name != "" && r.age < Keep {
@@ -48,11 +50,11 @@ func Reports(ctx context.Context, store storage.ProcessStore) (all []storage.Pro
 }
 
 // Sweep deletes the reports and announcements that are older than Keep.
-func Sweep(ctx context.Context, store storage.ProcessStore) error {
+func Sweep(ctx context.Context, store eventstore.ProcessStore) error {
 	rows, err := store.ListProcesses(ctx)
 	for _, row := range rows {
 		if err == nil && parseRecord(row).age > Keep {
-			err = store.SaveProcess(ctx, storage.Process{ID: row.ID})
+			err = store.SaveProcess(ctx, eventstore.Process{ID: row.ID})
 		}
 	}
 	return err

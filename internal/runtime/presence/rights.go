@@ -9,8 +9,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // MissingGrant describes a table through which releases cannot tell each other what they handle.
@@ -100,7 +99,7 @@ func (r *Rights) Check(ctx context.Context) (missing []MissingGrant, failed erro
 				probe = r.member.ProbeNotices
 			}
 			ok := note(NoticesDenied, probe(ctx))
-			if reports := contract.Of(m.Store).Processes; reports != nil && r.announcements {
+			if reports := m.Store.Processes; reports != nil && r.announcements {
 				ok = note(AnnouncementsDenied, probeAnnouncements(ctx, reports)) && ok
 			}
 			if ok {
@@ -113,13 +112,13 @@ func (r *Rights) Check(ctx context.Context) (missing []MissingGrant, failed erro
 }
 
 // probeAnnouncements reads the reports, and writes and deletes an empty one, which readers skip.
-func probeAnnouncements(ctx context.Context, reports storage.ProcessStore) error {
+func probeAnnouncements(ctx context.Context, reports eventstore.ProcessStore) error {
 	if _, err := reports.ListProcesses(ctx); err != nil {
 		return err
 	}
 	id := uuid.NewSHA1(uuid.Nil, []byte("probe"))
-	if err := reports.SaveProcess(ctx, storage.Process{ID: id, Report: "{}"}); err != nil {
+	if err := reports.SaveProcess(ctx, eventstore.Process{ID: id, Report: "{}"}); err != nil {
 		return err
 	}
-	return reports.SaveProcess(ctx, storage.Process{ID: id})
+	return reports.SaveProcess(ctx, eventstore.Process{ID: id})
 }

@@ -13,9 +13,11 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 const (
@@ -31,35 +33,34 @@ var ErrIncomplete = errors.New("another release has a consumer that this process
 // Member describes an inbox.
 type Member struct {
 	Name   string
-	Events []string // sorted
-	Store  any      // a storage.ProcessStore, or Stores
+	Events []string     // sorted
+	Store  *parts.Store // nil if Stores is set
+	Stores Stores
 	// Poll asks the processes that use an idle store to renew an announcement of the given age. It
 	// reports whether they may still do so.
 	Poll func(ctx context.Context, id storage.ID, age time.Duration) (bool, error)
 	// ProbeNotices returns the error that the inbox would get from leaving a notice.
 	ProbeNotices func(context.Context) error
-	// FindPool returns the slots of the store's pool, or nil if the store has none.
-	FindPool func(context.Context) *handlertx.Slots
+	// Slots divides the store's pool. It is nil if the store has none.
+	Slots *handlertx.Slots
 }
 
 // memberOf describes a handler that is or embeds an inbox.
 func memberOf(handler any) (_ Member, ok bool) {
-	inbox, ok := handler.(interface{ Member() Member })
+	inbox, ok := handler.(interface{ Member() any })
 	if !ok {
 		return Member{}, false
 	}
-	return inbox.Member(), true
+	return inbox.Member().(Member), true
 }
 
 // PoolOf returns the slots of the pool behind a handler, or nil if they are unknown.
-func PoolOf(ctx context.Context, handler any) *handlertx.Slots {
-	if m, _ := memberOf(handler); m.FindPool != nil {
-		return m.FindPool(ctx)
-	}
-	return nil
+func PoolOf(handler any) *handlertx.Slots {
+	m, _ := memberOf(handler)
+	return m.Slots
 }
 
-// Stores is the Member.Store of a service with several stores.
+// Stores is the Member.Stores of a service with several stores.
 type Stores interface {
 	// Current returns the store to whose work ctx belongs, or nil.
 	Current(ctx context.Context) Store
@@ -85,7 +86,7 @@ type Store interface {
 // Roster is one replica's list of consumers. A nil Roster accepts every event.
 type Roster struct {
 	own     announcement
-	row     storage.Process
+	row     eventstore.Process
 	stores  Stores
 	ready   func() // see DelayReadiness
 	log     *slog.Logger
@@ -119,7 +120,7 @@ func NewRoster[H any](name string, handlers []H) *Roster {
 		return nil
 	}
 	text, _ := json.Marshal(r.own) // cannot fail on these values
-	r.row = storage.Process{ID: uuid.NewSHA1(uuid.Nil, text), Report: string(text)}
+	r.row = eventstore.Process{ID: uuid.NewSHA1(uuid.Nil, text), Report: string(text)}
 	return r
 }
 
@@ -265,10 +266,10 @@ func (r *Roster) viewOf(st Store) *view {
 }
 
 func storesOf(m Member) Stores {
-	switch store := m.Store.(type) {
-	case Stores:
-		return store
-	case storage.ProcessStore:
+	switch {
+	case m.Stores != nil:
+		return m.Stores
+	case m.Store != nil && m.Store.Processes != nil:
 		return &singleStore{member: m}
 	}
 	return nil

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // release is the announcement of a release with other consumers.
@@ -112,7 +112,7 @@ func (v *view) refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, interval)
 	defer cancel()
 	err := v.store.Use(ctx, func(ctx context.Context, m Member) error {
-		reports := contract.Of(m.Store).Processes
+		reports := m.Store.Processes
 		if reports == nil {
 			return nil
 		}
@@ -137,7 +137,7 @@ func (v *view) refresh(ctx context.Context) error {
 	return nil
 }
 
-func (v *view) announce(ctx context.Context, reports storage.ProcessStore) error {
+func (v *view) announce(ctx context.Context, reports eventstore.ProcessStore) error {
 	since := time.Since(v.announced)
 	if since < interval {
 		return nil
@@ -152,7 +152,7 @@ func (v *view) announce(ctx context.Context, reports storage.ProcessStore) error
 	return nil
 }
 
-func (v *view) list(ctx context.Context, reports storage.ProcessStore, began time.Time) error {
+func (v *view) list(ctx context.Context, reports eventstore.ProcessStore, began time.Time) error {
 	rows, err := reports.ListProcesses(ctx)
 	for _, row := range rows {
 		other := parseRecord(row)
@@ -160,7 +160,7 @@ func (v *view) list(ctx context.Context, reports storage.ProcessStore, began tim
 			continue
 		}
 		if other.age > Keep {
-			_ = reports.SaveProcess(ctx, storage.Process{ID: row.ID}) // the next read tries again
+			_ = reports.SaveProcess(ctx, eventstore.Process{ID: row.ID}) // the next read tries again
 		} else if s, differs := v.compare(other.announcement); differs {
 			s.renewed, s.greeted = began.Add(-other.age), v.releases[row.ID].greeted
 			v.releases[row.ID] = s

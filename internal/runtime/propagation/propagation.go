@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 type key struct{}
@@ -96,7 +96,7 @@ func Add(given map[string]string, ofContext Headers, names []string) (map[string
 
 // CheckValue returns an error unless every broker can carry a header's value.
 func CheckValue(name, value string) error {
-	if !storage.Storable(value) || strings.ContainsAny(value, "\r\n") ||
+	if !eventstore.Storable(value) || strings.ContainsAny(value, "\r\n") ||
 		strings.TrimSpace(value) != value {
 		return fmt.Errorf(
 			"header %q: the value must be one line of valid UTF-8 without surrounding spaces", name,

@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Original is a message before an incoming.Reader decoded and identified it, and a record of that
 // work. It is the value of outbox.Message.Received, and is not modified once it is there.
 type Original struct {
-	Message    storage.Message
+	Message    outbox.Message
 	Decoded    bool  // a decoder was called
 	Failure    error // the decoder's permanent error
 	Identified bool
@@ -26,7 +27,7 @@ func (o *Original) Body() []byte { return o.Message.Payload }
 
 // Checksum reveals whether the program has changed an event, for example in a wrapper of its inbox.
 // A replay does not pass through that code, so it must not read such a message again.
-func Checksum(m *storage.Message) uint32 {
+func Checksum(m *outbox.Message) uint32 {
 	sum := crc32.ChecksumIEEE(fmt.Appendln(nil, m.ID, m.Type, m.Version, m.Key))
 	return crc32.Update(sum, crc32.IEEETable, m.Payload)
 }
@@ -48,17 +49,17 @@ type Stored struct {
 }
 
 // Texts returns the fields of a message that Stored.Texts holds.
-func Texts(m *storage.Message) [4]*string {
+func Texts(m *outbox.Message) [4]*string {
 	return [...]*string{&m.Type, &m.Source, &m.Key, &m.ContentType}
 }
 
 // Restore gives m, which was read from the dead inbox, its original. It accepts a nil receiver.
-func (s *Stored) Restore(m *storage.Message) {
+func (s *Stored) Restore(m *outbox.Message) {
 	if s == nil {
 		return
 	}
 	o := &Original{
-		Message: storage.Message{
+		Message: outbox.Message{
 			ID: s.ID, FormerID: s.FormerID, Version: s.Version, Payload: s.Body,
 		},
 		Decoded: s.Decoded, Identified: true, Complete: s.Complete, SharedID: s.SharedID,

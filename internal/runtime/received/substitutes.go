@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Brokers deliver values that databases refuse: long keys, NUL, invalid UTF-8 and remote times. The
@@ -33,21 +35,21 @@ type Replaced struct {
 }
 
 // Columns returns the texts of a message that have a column in the dead inbox.
-func Columns(m *storage.Message) [5]*string {
+func Columns(m *outbox.Message) [5]*string {
 	return [...]*string{&m.Type, &m.Source, &m.Topic, &m.Key, &m.ContentType}
 }
 
 // StoredKey returns key if a database can index it, and otherwise its start and its hash.
 func StoredKey(key string) string {
-	if len(key) <= maxKeyBytes && storage.Text(key) == key {
+	if len(key) <= maxKeyBytes && eventstore.Text(key) == key {
 		return key
 	}
-	return fmt.Sprintf("%s…%x", storage.Text(key[:min(len(key), keyPrefixBytes)]),
+	return fmt.Sprintf("%s…%x", eventstore.Text(key[:min(len(key), keyPrefixBytes)]),
 		sha256.Sum256([]byte(key)))
 }
 
 // Delivered returns a message of the dead inbox with the original values of its substitutes.
-func Delivered(m storage.Message) storage.Message {
+func Delivered(m outbox.Message) outbox.Message {
 	var o Replaced
 	encoded, found := m.Headers[OriginalHeader]
 	if !found || json.Unmarshal([]byte(encoded), &o) != nil {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // A copy is an outbox row that delivers an event to one in-process consumer. It is in the event's
@@ -36,7 +36,7 @@ type Origin struct {
 // NewOrigin returns the origin of an event's copies.
 func NewOrigin(m *storage.Message) Origin {
 	sum := crc32.ChecksumIEEE(m.Payload)
-	return Origin{m.ID, m.Topic, m.Key, m.CreatedAt, &sum, IsTimed(m)}
+	return Origin{m.ID, m.Topic, m.Key, m.CreatedAt, &sum, IsTimed(m.Headers)}
 }
 
 // OriginOf returns the origin of a row, if the row is a copy.

@@ -3,8 +3,6 @@ package relayed
 import (
 	"strconv"
 	"time"
-
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // EnqueuedHeader holds the time at which an event was enqueued, as 16 digits of Unix microseconds
@@ -16,27 +14,29 @@ import (
 const EnqueuedHeader = "outbox-enqueued-us"
 
 // EnqueuedAt returns the time at which a message was enqueued.
-func EnqueuedAt(m *storage.Message) time.Time {
-	if us, err := strconv.ParseInt(m.Headers[EnqueuedHeader], 10, 64); err == nil {
+func EnqueuedAt(headers map[string]string, createdAt time.Time) time.Time {
+	if us, err := strconv.ParseInt(headers[EnqueuedHeader], 10, 64); err == nil {
 		return time.UnixMicro(us)
 	}
-	return m.CreatedAt
+	return createdAt
 }
 
 // IsTimed reports whether a message has EnqueuedHeader.
-func IsTimed(m *storage.Message) bool { return m.Headers[EnqueuedHeader] != "" }
+func IsTimed(headers map[string]string) bool { return headers[EnqueuedHeader] != "" }
 
 // WasDelayed reports whether a message was due after it was enqueued. The queries ensure that for
 // every delayed event, even if its time had passed by the database's clock.
-func WasDelayed(m *storage.Message) bool {
-	return IsTimed(m) && EnqueuedAt(m).Before(m.CreatedAt)
+func WasDelayed(headers map[string]string, createdAt time.Time) bool {
+	return IsTimed(headers) && EnqueuedAt(headers, createdAt).Before(createdAt)
 }
 
 // Times holds when a message was enqueued and when it was due.
 type Times struct{ enqueued, due time.Time }
 
 // TimesOf returns the times of a message.
-func TimesOf(m *storage.Message) Times { return Times{EnqueuedAt(m), m.CreatedAt} }
+func TimesOf(headers map[string]string, createdAt time.Time) Times {
+	return Times{EnqueuedAt(headers, createdAt), createdAt}
+}
 
 // Overtook reports whether t was enqueued after other, but was due before it. If they share an id,
 // t then belongs to a correction, and other to its original. Versions that were enqueued

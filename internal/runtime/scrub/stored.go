@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // mark ends a stored error that has been cleaned. It is a stored format. Types without personal
@@ -20,7 +20,7 @@ func Stored(ctx context.Context, err error, subject Source) string {
 
 // Marked is Stored for a result of Error.
 func Marked(err error, subject Source) string {
-	text := Unmarked(storage.ErrorText(errors.New(textOf(err))))
+	text := Unmarked(eventstore.ErrorText(errors.New(textOf(err))))
 	if subject.MayBePersonal() && !isConstant(text) && IsComplete(err, subject) {
 		return text + mark
 	}

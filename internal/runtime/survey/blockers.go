@@ -7,12 +7,12 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Blocker is the event, message or job for which later work of the same key waits. It is zero if
@@ -27,14 +27,14 @@ type Blocker struct {
 func (b Blocker) Exists() bool { return b.ID != outbox.ID{} }
 
 // isOrdered reports whether an event follows the earlier events of its key.
-func (r *Reader) isOrdered(e *storage.EventStatus) bool {
+func (r *Reader) isOrdered(e *eventstore.EventStatus) bool {
 	return e.Key != "" && !r.unordered[e.TypeName()]
 }
 
 // HoldsKey reports whether later events of an event's key must wait for an operator, a retry or a
 // delay. A pending event that is being published holds nothing.
-func (r *Reader) HoldsKey(e *storage.EventStatus) bool {
-	if e.State != storage.StatePending {
+func (r *Reader) HoldsKey(e *eventstore.EventStatus) bool {
+	if e.State != eventstore.StatePending {
 		return e.Blocking
 	}
 	isWaiting := !e.NextAt.IsZero() || isRefused(e)
@@ -43,15 +43,15 @@ func (r *Reader) HoldsKey(e *storage.EventStatus) bool {
 
 // EventBlocker returns the first unpublished event that precedes a pending event in its key. The
 // two can have different topics.
-func (r *Reader) EventBlocker(ctx context.Context, e *storage.EventStatus) (b Blocker, _ error) {
-	if e.State != storage.StatePending || !r.isOrdered(e) {
+func (r *Reader) EventBlocker(ctx context.Context, e *eventstore.EventStatus) (b Blocker, _ error) {
+	if e.State != eventstore.StatePending || !r.isOrdered(e) {
 		return b, nil
 	}
 
 	// Pending events have no index on keys, so only a page of one event ends the scan early.
-	for _, p := range []storage.FindEventsParams{
-		{State: storage.StateDead, Filter: storage.Filter{Key: e.Key}, Limit: maxBlockers},
-		{State: storage.StatePending, Filter: storage.Filter{Key: e.Key}, Limit: 1},
+	for _, p := range []eventstore.FindEventsParams{
+		{State: eventstore.StateDead, Filter: storage.Filter{Key: e.Key}, Limit: maxBlockers},
+		{State: eventstore.StatePending, Filter: storage.Filter{Key: e.Key}, Limit: 1},
 	} {
 		for {
 			page, err := r.store.FindEvents(ctx, p)
@@ -59,7 +59,7 @@ func (r *Reader) EventBlocker(ctx context.Context, e *storage.EventStatus) (b Bl
 				return b, err
 			}
 			for _, other := range page.Events {
-				isPending := other.State == storage.StatePending
+				isPending := other.State == eventstore.StatePending
 				if isPending && other.Seq >= e.Seq {
 					return b, nil
 				}
@@ -111,10 +111,10 @@ func (r *Reader) JobBlocker(ctx context.Context, j jobs.Status, now time.Time) (
 	if j.Key == "" || j.State != jobs.StateReady && j.State != jobs.StateBlocked {
 		return Blocker{}, nil
 	}
-	store := contract.Of(r.store).Jobs
+	store := r.store
 	holds := JobHolds{Store: store}
 
-	for _, f := range []jobstore.Filter{
+	for _, f := range []jobs.Filter{
 		{State: jobs.StateDead}, {State: jobs.StateRunning}, {Unfinished: true},
 	} {
 		f.Queue, f.Key = j.Queue, j.Key
@@ -139,7 +139,7 @@ func (r *Reader) JobBlocker(ctx context.Context, j jobs.Status, now time.Time) (
 
 // JobHolds says which jobs hold their keys. It reads the holds of each queue at most once.
 type JobHolds struct {
-	Store jobs.Store
+	Store *parts.Store
 
 	byQueue map[string]map[int64]bool // the seqs of the dead jobs that hold their keys
 }
@@ -155,7 +155,7 @@ func (h *JobHolds) HoldsKey(ctx context.Context, j jobs.Status, now time.Time) (
 		return h.byQueue[j.Queue][j.Seq], nil
 	}
 
-	holds, err := h.Store.JobStore().Holds(ctx, j.Queue, math.MaxInt32)
+	holds, err := h.Store.Jobs.Holds(ctx, j.Queue, math.MaxInt32)
 	if err != nil && !handlertx.IsDenied(err) { // the role may still see the jobs
 		return false, err
 	}

@@ -8,10 +8,10 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/presence"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Consumer is the state of a consumer across all processes.
@@ -42,8 +42,8 @@ type Consumer struct {
 
 // DeadMessages counts the messages that consumers gave up on.
 type DeadMessages struct {
-	Counts []inboxstore.DeadMessageCount // by consumer and type
-	Err    error                         // why they could not be counted
+	Counts []consumerstore.DeadMessageCount // by consumer and type
+	Err    error                            // why they could not be counted
 }
 
 // countDeadMessages also returns the names of all consumers, or none if no message is stored. Each
@@ -72,7 +72,7 @@ func (r *Reader) countDeadMessages(ctx context.Context, s *Survey) (names []stri
 	return names, nil
 }
 
-func (r *Reader) readConsumers(ctx context.Context, s *Survey, store inboxstore.Operator) error {
+func (r *Reader) readConsumers(ctx context.Context, s *Survey, store consumerstore.Store) error {
 	counted, err := r.countDeadMessages(ctx, s)
 	if err != nil {
 		s.DeadMessages.Err = err
@@ -110,7 +110,7 @@ func (r *Reader) readConsumers(ctx context.Context, s *Survey, store inboxstore.
 }
 
 func (c *Consumer) readMessages(
-	ctx context.Context, reader *Reader, store inboxstore.Operator, s *Survey,
+	ctx context.Context, reader *Reader, store consumerstore.Store, s *Survey,
 ) (err error) {
 	f := inboxstore.Filter{Consumer: c.Name}
 	for _, n := range s.DeadMessages.Counts {
@@ -163,19 +163,15 @@ const reservedKey = "a key that inbox park or discard is changing, which continu
 
 // isReserved reports whether a command has reserved d's key. The answer only explains a wait, so it
 // is false if the database cannot say.
-func isReserved(ctx context.Context, store inboxstore.Operator, d *inboxstore.DeadMessage) bool {
-	notices := contract.Of(store).Notices
-	if notices == nil {
-		return false
-	}
-	r, err := notices.ReadAttempts(ctx, presence.Reservation(d))
+func isReserved(ctx context.Context, store consumerstore.Store, d *inboxstore.DeadMessage) bool {
+	r, err := store.ReadAttempts(ctx, presence.Reservation(d))
 	return err == nil && presence.IsReserved(r)
 }
 
 // firstMessage returns the oldest message that matches f, or an empty one. Among the versions of an
 // event it prefers one that the consumer knows, because that version's error explains the wait.
 func firstMessage(
-	ctx context.Context, store inboxstore.Operator, f inboxstore.Filter,
+	ctx context.Context, store consumerstore.Store, f inboxstore.Filter,
 ) (*inboxstore.DeadMessage, error) {
 	r, err := store.ListDeadMessages(ctx, inboxstore.ListDeadMessagesParams{Filter: f, Limit: 1})
 	if len(r.Messages) == 0 {

@@ -9,26 +9,18 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/census"
 	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
 // countJobs returns the backlog of a store with jobs. The limit is as for census.Count.
-func (r *Reader) countJobs(ctx context.Context, limit int) ([]jobstore.Backlog, error) {
-	store := contract.Of(r.store).Jobs
-	db := jobrows.Counted{DB: store.JobStore(), Census: &r.census, Limit: limit}
-	return jobs.OperatorOf(countedJobs{store, db}).Count(ctx, 0)
+func (r *Reader) countJobs(ctx context.Context, limit int) ([]jobs.Backlog, error) {
+	counted := *r.store
+	counted.Jobs = jobrows.Counted{DB: r.store.Jobs, Census: &r.census, Limit: limit}
+	return jobs.OperatorOf(&counted).Count(ctx, 0)
 }
-
-type countedJobs struct {
-	jobs.Store
-	db jobstore.DB
-}
-
-func (s countedJobs) JobStore() jobstore.DB { return s.db }
 
 // parkedReuse is the least time between full counts of parked messages, which change slowly.
 const parkedReuse = 2 * time.Minute
@@ -37,17 +29,17 @@ const parkedReuse = 2 * time.Minute
 // as for census.Count.
 func (r *Reader) countMessages(
 	ctx context.Context, f inboxstore.Filter, limit int,
-) (inboxstore.CountDeadMessagesResult, error) {
+) (consumerstore.CountDeadMessagesResult, error) {
 	reuse := parkedReuse
 	if f.State == inboxstore.StateWaiting {
 		reuse = 0
 	}
 	subject := fmt.Sprint("messages ", f.Consumer, " ", f.State)
 	return census.CountAtMostEvery(ctx, &r.census, reuse, subject, limit,
-		func(ctx context.Context, limit int) (_ inboxstore.CountDeadMessagesResult, rows int,
+		func(ctx context.Context, limit int) (_ consumerstore.CountDeadMessagesResult, rows int,
 			_ error) {
-			found, err := r.store.(inboxstore.Operator).CountDeadMessages(ctx,
-				inboxstore.CountDeadMessagesParams{Filter: f, Limit: limit})
+			found, err := r.store.Inbox.CountDeadMessages(ctx,
+				consumerstore.CountDeadMessagesParams{Filter: f, Limit: limit})
 			for _, c := range found.Counts {
 				rows += c.Messages
 			}
@@ -56,12 +48,12 @@ func (r *Reader) countMessages(
 }
 
 func (r *Reader) countStoredEvents(
-	ctx context.Context, state storage.State, limit int,
-) ([]storage.EventCount, error) {
+	ctx context.Context, state eventstore.State, limit int,
+) ([]eventstore.EventCount, error) {
 	return census.Count(ctx, &r.census, string(state)+" events", limit,
-		func(ctx context.Context, limit int) (_ []storage.EventCount, rows int, _ error) {
+		func(ctx context.Context, limit int) (_ []eventstore.EventCount, rows int, _ error) {
 			found, err := r.store.CountEvents(ctx,
-				storage.CountEventsParams{State: state, Limit: limit})
+				eventstore.CountEventsParams{State: state, Limit: limit})
 			for _, c := range found.Counts {
 				rows += c.Events
 			}

@@ -6,9 +6,10 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
@@ -18,7 +19,7 @@ import (
 // maxSuspects is the number of suspects that are named for each consumer and queue.
 const maxSuspects = 5
 
-func (c *Consumer) readSuspects(ctx context.Context, store inboxstore.Operator) error {
+func (c *Consumer) readSuspects(ctx context.Context, store consumerstore.Store) error {
 	f := inboxstore.Filter{
 		Consumer: c.Name, State: inboxstore.StateWaiting, Error: inbox.ErrInterrupted.Error(),
 	}
@@ -56,7 +57,7 @@ func (q *Queue) readSuspects(ctx context.Context, db jobstore.DB) error {
 	}
 	for _, state := range []jobs.State{jobs.StateRunning, jobs.StateReady} {
 		found, err := db.Editor().Ranked(ctx, jobstore.Range{
-			Queue: q.Queue, State: state, Limit: 100,
+			Queue: q.Queue, State: jobstore.State(state), Limit: 100,
 			From: jobrows.Priority, To: jobrows.Priority,
 		})
 		if err != nil {
@@ -75,7 +76,7 @@ func (q *Queue) readSuspects(ctx context.Context, db jobstore.DB) error {
 
 // endedAttempts leaves out an attempt that still has its lease.
 func endedAttempts(r *jobstore.Record) int {
-	if r.State == jobs.StateRunning && r.AvailableAt.After(r.Now) {
+	if r.State == jobstore.Running && r.AvailableAt.After(r.Now) {
 		return r.Attempts - 1
 	}
 	return r.Attempts

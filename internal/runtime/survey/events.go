@@ -11,14 +11,15 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // EventCount counts the events of one state, shard, topic and type. Its Holding is the number of
 // keys that these events hold.
 type EventCount struct {
-	storage.EventCount
+	eventstore.EventCount
 	// Holders counts the events for which Reader.HoldsKey is true. A key can have several.
 	Holders int
 	Refused int    // the held keys whose event has failed, and is not dead
@@ -53,10 +54,10 @@ func (b *BlockedKeys) add(other BlockedKeys) {
 
 // countEvents counts the events in one state. The limit is as for census.Count.
 func (r *Reader) countEvents(
-	ctx context.Context, state storage.State, limit int,
+	ctx context.Context, state eventstore.State, limit int,
 ) ([]EventCount, error) {
 	stored, err := r.countStoredEvents(ctx, state, limit)
-	if err != nil || state != storage.StatePending {
+	if err != nil || state != eventstore.StatePending {
 		return eventCounts(stored), err
 	}
 	return census.Count(ctx, &r.census, "held keys", limit,
@@ -70,7 +71,7 @@ func (r *Reader) countEvents(
 		})
 }
 
-func eventCounts(stored []storage.EventCount) []EventCount {
+func eventCounts(stored []eventstore.EventCount) []EventCount {
 	counts := make([]EventCount, len(stored))
 	for i, c := range stored {
 		counts[i] = EventCount{EventCount: c, Holders: c.Holding}
@@ -79,14 +80,14 @@ func eventCounts(stored []storage.EventCount) []EventCount {
 }
 
 // markRetrying sets Retrying. It reads the first pending events, if any have waited for long.
-func markRetrying(ctx context.Context, store storage.Operator, counts []EventCount) error {
+func markRetrying(ctx context.Context, store *parts.Store, counts []EventCount) error {
 	if !slices.ContainsFunc(counts, func(c EventCount) bool {
 		return time.Since(c.Oldest) > waitTimeout
 	}) {
 		return nil
 	}
 	first, err := store.FindEvents(ctx,
-		storage.FindEventsParams{State: storage.StatePending, Limit: 100})
+		eventstore.FindEventsParams{State: eventstore.StatePending, Limit: 100})
 	retrying := map[string]bool{}
 	for _, e := range first.Events {
 		if operation.AwaitsRetry(&e) && isRefused(&e) && !needsRelease(&e) {
@@ -105,13 +106,13 @@ var attemptBegun = regexp.MustCompile(`attempt \d+ began and has not ended`)
 
 // needsRelease reports whether a relay holds an event because its codec lacks the event's schema.
 // The text is that of the codec in runtime/registry, in all of its releases.
-func needsRelease(e *storage.EventStatus) bool {
+func needsRelease(e *eventstore.EventStatus) bool {
 	return strings.Contains(e.Error, ": it needs a release ")
 }
 
 // isRefused reports whether a pending event has failed, even if its retry is already running. An
 // event that has only waited for its consumers' capacity, as in a burst, has not failed.
-func isRefused(e *storage.EventStatus) bool {
+func isRefused(e *eventstore.EventStatus) bool {
 	if attemptBegun.MatchString(e.Error) {
 		return false
 	}
@@ -123,7 +124,7 @@ func isRefused(e *storage.EventStatus) bool {
 
 // wasAnswered reports whether a failed event is known to have been refused. An outage uses no
 // attempt. Nor does an error from outbox.Doubtful, which is recognised by its advice.
-func wasAnswered(e *storage.EventStatus) bool {
+func wasAnswered(e *eventstore.EventStatus) bool {
 	return e.Attempts > 0 || strings.Contains(e.Error, "give up on it with events park")
 }
 
@@ -148,12 +149,12 @@ func (r *Reader) countHeldKeys(
 		return 0, nil
 	}
 	held := map[[2]string]bool{}
-	p := storage.FindEventsParams{State: storage.StatePending, Limit: 1000}
-	err = operation.EachPage(ctx, r.store, p, func(page []storage.EventStatus) (bool, error) {
+	p := eventstore.FindEventsParams{State: eventstore.StatePending, Limit: 1000}
+	err = operation.EachPage(ctx, r.store, p, func(page []eventstore.EventStatus) (bool, error) {
 		for _, e := range page {
 			c := groups[group{e.Shard, int32(e.Version), e.Topic, e.Type}]
 			if c != nil && needsRelease(&e) {
-				c.NeedsRelease = operation.MessageError(&e.Message, e.Error, false)
+				c.NeedsRelease = operation.MessageError(e.TypeName(), e.Error, false)
 			}
 			if c == nil || !r.isOrdered(&e) {
 				continue
@@ -175,7 +176,7 @@ func (r *Reader) countHeldKeys(
 			if isRefused(&e) && !needsRelease(&e) {
 				c.Refused++
 				c.wasAnswered = c.wasAnswered || wasAnswered(&e)
-				c.Refusal = operation.MessageError(&e.Message, e.Error, false)
+				c.Refusal = operation.MessageError(e.TypeName(), e.Error, false)
 				c.refusedEvent, c.refusedKey = e.ID, e.Key
 			}
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
-	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -24,8 +24,8 @@ const lowestPriority = jobrows.Priority + 3
 
 // readFaultedJob examines only the first jobs of each priority, because a job is due again within
 // seconds after such a failure.
-func (q *Queue) readFaultedJob(ctx context.Context, store operation.JobStore) error {
-	editor := store.JobStore().Editor()
+func (q *Queue) readFaultedJob(ctx context.Context, store *parts.Store) error {
+	editor := store.Jobs.Editor()
 	if q.unblocked() == 0 {
 		return nil
 	}
@@ -33,7 +33,8 @@ func (q *Queue) readFaultedJob(ctx context.Context, store operation.JobStore) er
 	for _, state := range []jobs.State{jobs.StateRunning, jobs.StateReady} {
 		for priority := jobrows.Priority + 1; priority <= lowestPriority; priority++ {
 			found, err := editor.Ranked(ctx, jobstore.Range{
-				Queue: q.Queue, State: state, From: priority, To: priority, Limit: 20,
+				Queue: q.Queue, State: jobstore.State(state), From: priority, To: priority,
+				Limit: 20,
 			})
 			if err != nil {
 				return err
@@ -42,7 +43,7 @@ func (q *Queue) readFaultedJob(ctx context.Context, store operation.JobStore) er
 				if hasMetServerFault(r) {
 					q.faulted.id = r.ID
 					q.faulted.error = firstError(ctx, store,
-						jobstore.Filter{IDs: []outbox.ID{r.ID}})
+						jobs.Filter{IDs: []outbox.ID{r.ID}})
 					return nil
 				}
 			}

@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // maxBlockers limits the dead rows that a survey reads, for each subject, to find held keys.
@@ -35,10 +36,10 @@ func (b BlockedKeys) heldProblem(noun, group, flags, list string) Problem {
 // findHeldKeys adds the topic's dead letters that hold their keys to holders, and returns the first
 // of all its dead letters.
 func (t *Topic) findHeldKeys(
-	ctx context.Context, store storage.Operator, holders map[string]storage.EventStatus,
-) ([]storage.EventStatus, error) {
-	r, err := store.FindEvents(ctx, storage.FindEventsParams{
-		State: storage.StateDead, Filter: storage.Filter{Topic: t.Name}, Limit: maxBlockers,
+	ctx context.Context, store *parts.Store, holders map[string]eventstore.EventStatus,
+) ([]eventstore.EventStatus, error) {
+	r, err := store.FindEvents(ctx, eventstore.FindEventsParams{
+		State: eventstore.StateDead, Filter: storage.Filter{Topic: t.Name}, Limit: maxBlockers,
 	})
 	for _, e := range r.Events {
 		if e.Blocking {
@@ -56,7 +57,7 @@ func (t *Topic) findHeldKeys(
 // key's order spans its topics, so the topic's own figures do not show the cause.
 type eventsBehind struct {
 	events  int
-	blocker storage.EventStatus // of the first of them
+	blocker eventstore.EventStatus // of the first of them
 	// explainsWait reports that each old event that was examined waits for an earlier event.
 	explainsWait bool
 }
@@ -68,13 +69,13 @@ func (t Topic) IsHeldBack() bool { return t.PendingHolders > 0 || t.behind.expla
 // findEventsBehind compares the first pending events with the events that hold their keys. The
 // caller has put the dead letters among those into holders.
 func (r *Reader) findEventsBehind(
-	ctx context.Context, s *Survey, holders map[string]storage.EventStatus,
+	ctx context.Context, s *Survey, holders map[string]eventstore.EventStatus,
 ) error {
 	if !slices.ContainsFunc(s.Topics, func(t Topic) bool { return t.Held > 0 }) {
 		return nil
 	}
 	first, err := r.store.FindEvents(ctx,
-		storage.FindEventsParams{State: storage.StatePending, Limit: maxBlockers})
+		eventstore.FindEventsParams{State: eventstore.StatePending, Limit: maxBlockers})
 
 	behind, isUnexplained := map[string]eventsBehind{}, map[string]bool{}
 	for _, e := range first.Events {
@@ -114,7 +115,7 @@ func (b eventsBehind) problem() Problem {
 	return Problem{
 		Reason: fmt.Sprintf("events that wait for another topic: %d; the first is behind the "+
 			"%s %s of topic %s", b.events, noun, e.ID, e.Topic),
-		Error: operation.MessageError(&e.Message, e.Error, false), Key: e.Key,
+		Error: operation.MessageError(e.TypeName(), e.Error, false), Key: e.Key,
 		Command: "events show " + e.ID.String(), Page: "event?id=" + e.ID.String(), Blocker: e.ID,
 	}
 }
@@ -122,11 +123,11 @@ func (b eventsBehind) problem() Problem {
 // findHeldKeys finds the first key that the consumer's messages block. It also takes the messages
 // whose keys events park has released out of the survey's counts, as operation.ListMessages
 // describes.
-func (c *Consumer) findHeldKeys(ctx context.Context, store storage.Operator, s *Survey) error {
+func (c *Consumer) findHeldKeys(ctx context.Context, store *parts.Store, s *Survey) error {
 	p := inboxstore.ListDeadMessagesParams{
 		Filter: inboxstore.Filter{Consumer: c.Name}, Limit: maxBlockers,
 	}
-	page, err := store.(inboxstore.Operator).ListDeadMessages(ctx, p)
+	page, err := store.Inbox.ListDeadMessages(ctx, p)
 	if err != nil {
 		return err
 	}
@@ -169,8 +170,8 @@ func (q *Queue) findHeldKeys(ctx context.Context, db jobstore.DB) error {
 
 // findBlocker finds the job for which the queue's first blocked job waits.
 func (q *Queue) findBlocker(ctx context.Context, r *Reader, now time.Time) error {
-	store := contract.Of(r.store).Jobs
-	blocked := jobstore.Filter{Queue: q.Queue, State: jobs.StateBlocked}
+	store := r.store
+	blocked := jobs.Filter{Queue: q.Queue, State: jobs.StateBlocked}
 	for j, err := range jobs.OperatorOf(store).List(ctx, blocked) {
 		if err == nil {
 			q.Blocker, err = r.JobBlocker(ctx, j, now)

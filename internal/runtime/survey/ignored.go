@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // IgnoredCount is the number of messages of one kind that a consumer has ignored.
@@ -42,7 +42,7 @@ func addIgnored(all []IgnoredCount, n IgnoredCount) []IgnoredCount {
 // Ignored adds n to the count of the messages that a consumer has ignored.
 func (r *Reporter) Ignored(kind env.Ignored, n int64) {
 	for _, text := range []*string{&kind.Topic, &kind.Type} {
-		*text = storage.Text((*text)[:min(len(*text), maxIgnoredText)])
+		*text = eventstore.Text((*text)[:min(len(*text), maxIgnoredText)])
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 )
 
 // While a lock stops all writes, no process can renew its lease or its report. The records then
@@ -19,7 +19,7 @@ const lockTimeout = 4 * time.Second
 // WritesAreLocked reports whether writes wait for the whole limit although the database answers.
 // It divides the limit between two writes, because a pause of this process or of the server can
 // make a single write time out.
-func WritesAreLocked(ctx context.Context, store storage.Operator, limit time.Duration) bool {
+func WritesAreLocked(ctx context.Context, store *parts.Store, limit time.Duration) bool {
 	for range 2 {
 		if !writeWaits(ctx, store, limit/2) {
 			return false
@@ -29,18 +29,18 @@ func WritesAreLocked(ctx context.Context, store storage.Operator, limit time.Dur
 }
 
 // writeWaits is WritesAreLocked for one write, which changes nothing.
-func writeWaits(ctx context.Context, store storage.Operator, limit time.Duration) bool {
+func writeWaits(ctx context.Context, store *parts.Store, limit time.Duration) bool {
 	write, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	if lock := contract.Of(store).WriteLock; lock != nil {
+	if lock := store.SQLite; lock != nil {
 		return lock.IsLockKept(write) && ctx.Err() == nil
 	}
-	reports := contract.Of(store).Processes
+	reports := store.Processes
 	if reports == nil {
 		return false
 	}
 	// This deletes the report of a process that does not exist.
-	if reports.SaveProcess(write, storage.Process{}) == nil || write.Err() == nil {
+	if reports.SaveProcess(write, eventstore.Process{}) == nil || write.Err() == nil {
 		return false
 	}
 	read, cancel := context.WithTimeout(ctx, lockTimeout/2)
@@ -50,8 +50,8 @@ func writeWaits(ctx context.Context, store storage.Operator, limit time.Duration
 }
 
 // LockReason describes the lock that WritesAreLocked has found.
-func LockReason(store storage.Operator) string {
-	if contract.Of(store).WriteLock != nil {
+func LockReason(store *parts.Store) string {
+	if store.SQLite != nil {
 		return "a transaction, such as that of a slow handler or a backup, keeps SQLite's only " +
 			"write lock; wait for it to end, or restart its process"
 	}

@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Unpublished lists the states of the events that may need an operator. Published events are left
 // out, because there may be many.
-var Unpublished = []storage.State{storage.StatePending, storage.StateDelayed, storage.StateDead}
+var Unpublished = []eventstore.State{eventstore.StatePending, eventstore.StateDelayed,
+	eventstore.StateDead}
 
 // Relays describes the owners of a store's shards.
 type Relays struct {
@@ -23,8 +24,8 @@ type Relays struct {
 }
 
 // ReadOutbox counts the events in the given states, and reads the state of the relays.
-func (r *Reader) ReadOutbox(ctx context.Context, s *Survey, states ...storage.State) error {
-	shards, err := r.store.ListShards(ctx, storage.ListShardsParams{})
+func (r *Reader) ReadOutbox(ctx context.Context, s *Survey, states ...eventstore.State) error {
+	shards, err := r.store.ListShards(ctx, eventstore.ListShardsParams{})
 	s.Shards, s.Relays = shards.Shards, relaysOf(shards.Shards)
 	if s.Relays.Unknown = handlertx.IsReadOnly(err); err != nil && !s.Relays.Unknown {
 		return err
@@ -36,7 +37,7 @@ func (r *Reader) ReadOutbox(ctx context.Context, s *Survey, states ...storage.St
 		}
 		s.Events = append(s.Events, counts...)
 	}
-	unreachable, err := r.store.ListUnreachable(ctx, storage.ListUnreachableParams{})
+	unreachable, err := r.store.ListUnreachable(ctx, eventstore.ListUnreachableParams{})
 	if err != nil && !s.Relays.Unknown {
 		return err
 	}
@@ -45,7 +46,7 @@ func (r *Reader) ReadOutbox(ctx context.Context, s *Survey, states ...storage.St
 	return r.readDeadLetters(ctx, s)
 }
 
-func relaysOf(shards []storage.ShardStatus) (r Relays) {
+func relaysOf(shards []eventstore.ShardStatus) (r Relays) {
 	running := map[storage.ID]bool{}
 	for _, s := range shards {
 		if s.Alive {
@@ -61,7 +62,7 @@ func relaysOf(shards []storage.ShardStatus) (r Relays) {
 // ReadBacklog is a cheaper form of ReadOutbox for the gauges, and needs a storage.Store. It fills
 // in only the topics' pending and dead events, with the same query as a relay's gauges.
 func (r *Reader) ReadBacklog(ctx context.Context, s *Survey) error {
-	backlog, err := r.census.Backlog(ctx, contract.Of(r.store).Relay, s.Limit)
+	backlog, err := r.census.Backlog(ctx, r.store.Relay, s.Limit)
 	for _, t := range backlog.Topics {
 		totals := Totals{Pending: t.Pending, Dead: t.DeadLetters, Oldest: t.Oldest}
 		s.Topics = append(s.Topics, Topic{Name: t.Topic, Totals: totals})
@@ -72,11 +73,11 @@ func (r *Reader) ReadBacklog(ctx context.Context, s *Survey) error {
 // ReadCapture reads Debezium's replication slots. Call it after ReadOutbox, because a topic needs
 // no relay while Debezium reads a slot.
 func (r *Reader) ReadCapture(ctx context.Context, s *Survey) error {
-	store := contract.Of(r.store).Capture
+	store := r.store.Capture
 	if store == nil || s.Relays.Unknown { // only the primary knows the slots
 		return nil
 	}
-	state, err := store.InspectCapture(ctx, storage.InspectCaptureParams{})
+	state, err := store.InspectCapture(ctx, eventstore.InspectCaptureParams{})
 	if err != nil {
 		return err
 	}
@@ -91,6 +92,6 @@ func (r *Reader) ReadCapture(ctx context.Context, s *Survey) error {
 
 // Streaming reports whether Debezium is reading a replication slot.
 func (s *Survey) Streaming() bool {
-	isStreaming := func(slot storage.Slot) bool { return slot.Active && !slot.Lost }
+	isStreaming := func(slot eventstore.Slot) bool { return slot.Active && !slot.Lost }
 	return s.Capture != nil && slices.ContainsFunc(s.Capture.Slots, isStreaming)
 }

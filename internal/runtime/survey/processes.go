@@ -9,8 +9,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/presence"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 )
 
 // Process is a process's report on itself. Its JSON is a stored format, so members may only be
@@ -109,8 +108,8 @@ func (r *Reader) Processes(ctx context.Context) ([]Process, error) {
 }
 
 // StoredProcesses returns the recent reports in a store, or none if it does not keep them.
-func StoredProcesses(ctx context.Context, store storage.Operator) (all []Process, _ error) {
-	reports := contract.Of(store).Processes
+func StoredProcesses(ctx context.Context, store *parts.Store) (all []Process, _ error) {
+	reports := store.Processes
 	if reports == nil {
 		return nil, nil
 	}

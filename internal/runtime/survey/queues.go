@@ -12,17 +12,18 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // Queue is the state of a job queue.
 type Queue struct {
-	jobstore.Backlog // of all its types
-	Seen             Presence
-	Paused           bool
+	jobs.Backlog // of all its types
+	Seen         Presence
+	Paused       bool
 	// Failing describes the retrying jobs, the running ones that have failed before, and
 	// failingHooks. Unlike a state, it lasts for as long as a job keeps failing.
 	Failing Rows
@@ -48,7 +49,7 @@ func (q Queue) unblocked() int { return q.Ready + q.Delayed + q.Retrying + q.Run
 
 // Schedule is the state of a scheduled job.
 type Schedule struct {
-	jobstore.ScheduleStatus
+	jobs.ScheduleStatus
 	Type *jobs.Type
 }
 
@@ -57,17 +58,17 @@ func (s Schedule) Late() bool { return s.Overdue || !s.Paused && s.Next.IsZero()
 
 // Jobs counts the jobs that are not done.
 type Jobs struct {
-	Backlog []jobstore.Backlog // by queue and type
-	Paused  []string           // the names of the paused controls, such as queue:billing
-	Err     error              // why these or the schedules could not be read
+	Backlog []jobs.Backlog // by queue and type
+	Paused  []string       // the names of the paused controls, such as queue:billing
+	Err     error          // why these or the schedules could not be read
 }
 
-func (r *Reader) readJobs(ctx context.Context, s *Survey, store operation.JobStore) error {
+func (r *Reader) readJobs(ctx context.Context, s *Survey, store *parts.Store) error {
 	backlog, err := r.countJobs(ctx, s.Limit)
 	var controls []jobstore.Control
 	if err == nil {
 		s.Jobs.Backlog = backlog
-		controls, err = store.JobStore().Controls(ctx)
+		controls, err = store.Jobs.Controls(ctx)
 	}
 	if err != nil {
 		s.Jobs.Err = err
@@ -83,9 +84,9 @@ func (r *Reader) readJobs(ctx context.Context, s *Survey, store operation.JobSto
 }
 
 func (r *Reader) readQueues(
-	ctx context.Context, s *Survey, store operation.JobStore, controls []jobstore.Control,
+	ctx context.Context, s *Survey, store *parts.Store, controls []jobstore.Control,
 ) error {
-	queues := queuesOf(store.JobTypes(), s.Jobs.Backlog)
+	queues := queuesOf(jobs.TypesOf(store), s.Jobs.Backlog)
 	for _, name := range slices.Sorted(maps.Keys(queues)) {
 		q := queues[name]
 		q.Queue, q.Seen.Known = name, true
@@ -100,7 +101,7 @@ func (r *Reader) readQueues(
 			}
 		}
 		q.Seen = s.unlessUnknown(q.Seen)
-		if err := q.readPostponed(ctx, store.JobStore()); err != nil {
+		if err := q.readPostponed(ctx, store.Jobs); err != nil {
 			return err
 		}
 		if err := q.readRetrying(ctx, &r.census, store, s.Now, s.Limit); err != nil {
@@ -111,7 +112,7 @@ func (r *Reader) readQueues(
 		}
 		if q.Dead > 0 && !s.OnlyFigures {
 			q.deadError = firstDeadError(ctx, store, name)
-			if err := q.findHeldKeys(ctx, store.JobStore()); err != nil {
+			if err := q.findHeldKeys(ctx, store.Jobs); err != nil {
 				return err
 			}
 		}
@@ -121,7 +122,7 @@ func (r *Reader) readQueues(
 			}
 		}
 		if !s.OnlyFigures {
-			if err := q.readSuspects(ctx, store.JobStore()); err != nil {
+			if err := q.readSuspects(ctx, store.Jobs); err != nil {
 				return err
 			}
 			if err := q.readFaultedJob(ctx, store); err != nil {
@@ -133,9 +134,9 @@ func (r *Reader) readQueues(
 	return nil
 }
 
-func (s *Survey) readSchedules(ctx context.Context, store operation.JobStore) error {
+func (s *Survey) readSchedules(ctx context.Context, store *parts.Store) error {
 	schedules, err := jobs.OperatorOf(store).Schedules(ctx)
-	for _, t := range store.JobTypes() {
+	for _, t := range jobs.TypesOf(store) {
 		for _, status := range schedules {
 			if t.Name == status.Job && t.Cron != "" {
 				s.Schedules = append(s.Schedules, Schedule{status, t})
@@ -146,7 +147,7 @@ func (s *Survey) readSchedules(ctx context.Context, store operation.JobStore) er
 }
 
 // queuesOf returns the catalogue's queues, and any others that have jobs.
-func queuesOf(types []*jobs.Type, backlog []jobstore.Backlog) map[string]Queue {
+func queuesOf(types []*jobs.Type, backlog []jobs.Backlog) map[string]Queue {
 	queues := map[string]Queue{}
 	for _, t := range types {
 		queues[t.Queue] = Queue{}
@@ -164,9 +165,9 @@ func queuesOf(types []*jobs.Type, backlog []jobstore.Backlog) map[string]Queue {
 }
 
 func (q *Queue) readRetrying(
-	ctx context.Context, c *census.Census, store operation.JobStore, now time.Time, limit int,
+	ctx context.Context, c *census.Census, store *parts.Store, now time.Time, limit int,
 ) error {
-	db := store.JobStore()
+	db := store.Jobs
 	if q.unblocked() == 0 {
 		return nil
 	}
@@ -176,7 +177,7 @@ func (q *Queue) readRetrying(
 	}
 	for _, state := range []jobs.State{jobs.StateReady, jobs.StateRunning} {
 		count := func(ctx context.Context, limit int) (jobstore.Retrying, int, error) {
-			scan := jobstore.Scan{Queue: name, State: state, Limit: limit}
+			scan := jobstore.Scan{Queue: name, State: jobstore.State(state), Limit: limit}
 			n, err := db.CountRetrying(ctx, scan)
 			return n, rows[state], err
 		}
@@ -192,7 +193,7 @@ func (q *Queue) readRetrying(
 		q.Failing.Count += n.Jobs
 		for _, j := range first {
 			if age := max(0, now.Sub(j.CreatedAt)); j.Seq == n.First && age >= q.Failing.Oldest {
-				t := operation.JobType(store, storage.TypeName(j.Type, j.Version))
+				t := operation.JobType(store, eventstore.TypeName(j.Type, j.Version))
 				q.Failing.Oldest = age
 				q.Failing.Error = scrub.Shown(j.Error, operation.ArgsOf(t), false)
 			}
@@ -204,8 +205,8 @@ func (q *Queue) readRetrying(
 	return nil
 }
 
-func (q *Queue) readFailingHooks(ctx context.Context, store operation.JobStore) error {
-	db := store.JobStore()
+func (q *Queue) readFailingHooks(ctx context.Context, store *parts.Store) error {
+	db := store.Jobs
 	if q.Cancelled == 0 {
 		return nil
 	}
@@ -214,7 +215,7 @@ func (q *Queue) readFailingHooks(ctx context.Context, store operation.JobStore) 
 		age := failing[0].Now.Sub(failing[0].AvailableAt)
 		q.failingHooks = Rows{Count: len(failing), Oldest: age}
 		q.failingHooks.Error = firstError(ctx, store,
-			jobstore.Filter{IDs: []outbox.ID{failing[0].ID}})
+			jobs.Filter{IDs: []outbox.ID{failing[0].ID}})
 		q.Failing.Count += len(failing)
 		q.Failing.Oldest = max(q.Failing.Oldest, age)
 	}
@@ -223,17 +224,17 @@ func (q *Queue) readFailingHooks(ctx context.Context, store operation.JobStore) 
 
 // firstDeadError returns the error of a queue's first dead job. It finds that job with an index,
 // because a list would scan the done jobs too.
-func firstDeadError(ctx context.Context, store operation.JobStore, queue string) string {
+func firstDeadError(ctx context.Context, store *parts.Store, queue string) string {
 	f := operation.Selection{Queue: queue, State: jobs.StateDead}.Jobs()
-	scan := jobstore.Scan{Queue: queue, State: jobs.StateDead, Limit: 1}
-	if first, _ := store.JobStore().Editor().Expired(ctx, scan, false); len(first) > 0 {
+	scan := jobstore.Scan{Queue: queue, State: jobstore.Dead, Limit: 1}
+	if first, _ := store.Jobs.Editor().Expired(ctx, scan, false); len(first) > 0 {
 		f.After, f.Queue, f.State = first[0].Seq-1, "", ""
 	}
 	return firstError(ctx, store, f)
 }
 
 // firstError returns the error of the first job that matches f, or "" if it cannot be read.
-func firstError(ctx context.Context, store operation.JobStore, f jobstore.Filter) string {
+func firstError(ctx context.Context, store *parts.Store, f jobs.Filter) string {
 	for j := range jobs.OperatorOf(store).List(ctx, f) {
 		return scrub.Shown(j.Error, operation.ArgsOf(operation.JobType(store, j.Type)), false)
 	}

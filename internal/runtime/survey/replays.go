@@ -5,10 +5,10 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/received"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // PendingReplay is the first requested replay of a key.
@@ -25,13 +25,12 @@ const replayPage, maxReplayPages, maxReplayKeys = 10, 5, 3
 
 // pendingReplays returns the first pending replays of a few keys.
 func pendingReplays(
-	ctx context.Context, store inboxstore.Operator, consumer string,
+	ctx context.Context, store consumerstore.Store, consumer string,
 ) (all []PendingReplay, _ error) {
-	reader := contract.Of(store).Waiting
-	p, seen := inboxstore.ReadWaitingParams{Consumer: consumer, Limit: replayPage},
+	p, seen := consumerstore.ReadWaitingParams{Consumer: consumer, Limit: replayPage},
 		map[string]bool{}
-	for page := 0; reader != nil && page < maxReplayPages && len(all) == 0; page++ {
-		r, err := reader.ReadWaiting(ctx, p)
+	for page := 0; page < maxReplayPages && len(all) == 0; page++ {
+		r, err := store.ReadWaiting(ctx, p)
 		for _, d := range r.Messages {
 			p.After = d.Number
 			if err != nil || !d.Replaying || seen[d.Key] || len(all) == maxReplayKeys {
@@ -50,7 +49,7 @@ func pendingReplays(
 }
 
 func earlierReplay(
-	ctx context.Context, store inboxstore.Operator, d inboxstore.DeadMessage,
+	ctx context.Context, store consumerstore.Store, d inboxstore.DeadMessage,
 ) (*inboxstore.DeadMessage, error) {
 	if d.Key == "" {
 		return nil, nil
@@ -84,7 +83,7 @@ func messageError(d *inboxstore.DeadMessage) string {
 	if inProgress(d) {
 		return ""
 	}
-	return operation.MessageError(&d.Message, d.Error, false)
+	return operation.MessageError(d.TypeName(), d.Error, false)
 }
 
 // heldBy describes the replays that wait for that of cause.

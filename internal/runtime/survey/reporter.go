@@ -14,7 +14,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/internal/runtime/presence"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 )
 
@@ -28,7 +28,7 @@ type Reporter struct {
 	Stores   func() StoresReport // of a service with several stores
 	OnLoss   func()              // called when a consumer and topic get a loss
 
-	store storage.ProcessStore
+	store eventstore.ProcessStore
 	id    uuid.UUID
 	swept time.Time
 
@@ -39,7 +39,7 @@ type Reporter struct {
 }
 
 // NewReporter returns a reporter for a process with the given roles.
-func NewReporter(store storage.ProcessStore, roles []string) *Reporter {
+func NewReporter(store eventstore.ProcessStore, roles []string) *Reporter {
 	host, _ := os.Hostname()
 	return &Reporter{
 		store: store, id: uuid.Must(uuid.NewV7()), counted: time.Now(),
@@ -136,7 +136,7 @@ func (r *Reporter) UpdateProcess(change func(*Process)) {
 
 // Save stores the report, and occasionally deletes old ones. Calls must not overlap.
 func (r *Reporter) Save(ctx context.Context, stopped bool) error {
-	err := r.store.SaveProcess(ctx, storage.Process{ID: r.id, Report: r.report(stopped)})
+	err := r.store.SaveProcess(ctx, eventstore.Process{ID: r.id, Report: r.report(stopped)})
 	if err != nil || time.Since(r.swept) < presence.Keep/4 {
 		return err
 	}

@@ -9,7 +9,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -96,7 +97,7 @@ func (c Consumer) LongestWait() time.Duration {
 // addFirstAttempts counts the wait of stored messages from their first attempts, as far as the
 // processes have reported those. An older row holds only the time when it was stored.
 func (c *Consumer) addFirstAttempts(
-	ctx context.Context, store inboxstore.Operator, processes []Process,
+	ctx context.Context, store consumerstore.Store, processes []Process,
 ) error {
 	f := inboxstore.Filter{Consumer: c.Name, State: inboxstore.StateWaiting}
 	waits := map[outbox.ID]time.Duration{}

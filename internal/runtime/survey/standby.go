@@ -5,11 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/replication"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 )
 
@@ -25,17 +23,12 @@ const standbyTimeout = 2 * time.Second
 const standbyTries = 2
 
 // CommitsWait reports whether the database answers, but its commits wait for a standby.
-func CommitsWait(ctx context.Context, store storage.Operator) bool {
-	if semiSync := contract.Of(store).SemiSync; semiSync != nil {
+func CommitsWait(ctx context.Context, store *parts.Store) bool {
+	if semiSync := store.MySQL; semiSync != nil {
 		return semiSyncWaits(ctx, semiSync)
 	}
-	withBell, ok := store.(interface{ Doorbell() *storage.Doorbell })
-	if !ok {
-		return false
-	}
-	barrier := (*doorbell.Bell)(withBell.Doorbell()).Barrier()
 	for range standbyTries {
-		if !barrierWaits(ctx, barrier) {
+		if !barrierWaits(ctx, store.Barrier) {
 			return false
 		}
 	}
@@ -63,7 +56,7 @@ func barrierWaits(ctx context.Context, barrier *replication.Barrier) bool {
 }
 
 // semiSyncWaits reports whether MySQL's commits wait, and no replica confirms any for some time.
-func semiSyncWaits(ctx context.Context, store contract.SemiSync) bool {
+func semiSyncWaits(ctx context.Context, store parts.MySQL) bool {
 	read := func() (confirmed string, isWaiting bool) {
 		values, _ := store.ReadSemiSync(ctx) // other reads report an outage
 		hasWaiters := values["wait_sessions"] != "0"

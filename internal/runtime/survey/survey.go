@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/census"
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgcatalog"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -36,12 +37,12 @@ type Survey struct {
 	// ReadOutbox fills in these.
 	Events      []EventCount
 	Topics      []Topic
-	Shards      []storage.ShardStatus
+	Shards      []eventstore.ShardStatus
 	Relays      Relays
-	Unreachable []storage.UnreachableTopic
+	Unreachable []eventstore.UnreachableTopic
 
 	// ReadCapture fills in this, unless the store was never set up for Debezium.
-	Capture *storage.InspectCaptureResult
+	Capture *eventstore.InspectCaptureResult
 
 	// ReadHandlers fills in these.
 	DeadMessages DeadMessages
@@ -66,7 +67,7 @@ type Reader struct {
 	Denials *Denials
 
 	census    census.Census // of all the reader's counts
-	store     storage.Operator
+	store     *parts.Store
 	consumers map[string]witness // the value is nil if the store does not declare the consumer
 	declares  bool               // the store declares all consumers of its catalogue
 	unordered map[string]bool    // the event types that never hold their key
@@ -88,18 +89,17 @@ type witness interface {
 }
 
 // NewReader returns a reader for a generated store's catalogue and any further consumers.
-func NewReader(store storage.Operator, consumers []string) *Reader {
+func NewReader(store *parts.Store, consumers []string) *Reader {
 	r := &Reader{store: store, consumers: map[string]witness{}, unordered: map[string]bool{}}
 	for _, name := range consumers {
 		r.consumers[name] = nil
 	}
-	if store := contract.Of(store); store.Catalogue != nil {
+	if handlers, ok := declared.Handlers(store); ok {
 		r.declares = true
-		declared := store.Catalogue.DeclaredHandlers()
-		for _, t := range declared.Types {
+		for _, t := range handlers.Types {
 			r.unordered[t.String()] = t.Ordering == outbox.OrderingNone
 		}
-		for _, c := range declared.Consumers {
+		for _, c := range handlers.Consumers {
 			r.consumers[c.Name], _ = c.Inbox.(witness)
 		}
 	}
@@ -136,7 +136,7 @@ func (r *Reader) ReadHandlers(ctx context.Context, s *Survey) (err error) {
 	})
 	err = errors.Join(err, r.ReadWork(ctx, s, true, true))
 	var unchecked error
-	s.Behind, unchecked = pgcatalog.Behind(ctx, r.store)
+	s.Behind, unchecked = pgcatalog.Behind(ctx, r.store.Postgres)
 	if !s.OnlyFigures {
 		err = errors.Join(err, r.readStalls(ctx, s))
 	}
@@ -149,18 +149,18 @@ func (r *Reader) readStalls(ctx context.Context, s *Survey) (err error) {
 	if !s.CommitsWait && s.mayBeLocked() && WritesAreLocked(ctx, r.store, lockTimeout) {
 		s.Lock = LockReason(r.store)
 	}
-	s.Standby, err = pgcatalog.ReadStandby(ctx, r.store)
+	s.Standby, err = pgcatalog.ReadStandby(ctx, r.store.Postgres)
 	return err
 }
 
 // ReadWork reads only the consumers, or the queues and schedules, or both.
 func (r *Reader) ReadWork(ctx context.Context, s *Survey, consumers, queues bool) (err error) {
-	if store := contract.Of(r.store).Inbox; store != nil && consumers {
+	if store := r.store.Inbox; store != nil && consumers {
 		err = r.Denials.Try("consumers", func() error { return r.readConsumers(ctx, s, store) })
 	}
-	if store, ok := r.store.(operation.JobStore); ok && queues {
+	if r.store.Jobs != nil && queues {
 		err = errors.Join(err,
-			r.Denials.Try("jobs", func() error { return r.readJobs(ctx, s, store) }))
+			r.Denials.Try("jobs", func() error { return r.readJobs(ctx, s, r.store) }))
 	}
 	return err
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/durability"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -64,14 +64,14 @@ func (t *Totals) Add(e EventCount, now time.Time) {
 	}
 	t.NeedsRelease = cmp.Or(t.NeedsRelease, e.NeedsRelease)
 	switch e.State {
-	case storage.StatePending:
+	case eventstore.StatePending:
 		t.Pending += e.Events
 		t.PendingHolders += e.Holders
 		t.Oldest = max(t.Oldest, now.Sub(e.Oldest))
-	case storage.StateDelayed:
+	case eventstore.StateDelayed:
 		t.Delayed += e.Events
 		t.overdue = max(t.overdue, now.Sub(e.Oldest))
-	case storage.StateDead:
+	case eventstore.StateDead:
 		t.Dead += e.Events
 		t.DeadHolders += e.Holders
 	}
@@ -101,7 +101,7 @@ func (r *Reader) readDeadLetters(ctx context.Context, s *Survey) error {
 	if s.OnlyFigures {
 		return nil
 	}
-	holders := map[string]storage.EventStatus{} // by key
+	holders := map[string]eventstore.EventStatus{} // by key
 	for i, t := range s.Topics {
 		if t.Dead == 0 {
 			continue
@@ -112,7 +112,7 @@ func (r *Reader) readDeadLetters(ctx context.Context, s *Survey) error {
 		}
 		for _, e := range first {
 			s.Topics[i].firstDead = e.ID
-			s.Topics[i].deadError = operation.MessageError(&e.Message, e.Error, false)
+			s.Topics[i].deadError = operation.MessageError(e.TypeName(), e.Error, false)
 		}
 	}
 	return r.findEventsBehind(ctx, s, holders)

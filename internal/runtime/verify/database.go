@@ -8,16 +8,17 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgcatalog"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 )
 
 // Sequences reports the sequences that are behind their rows. The verification must then end,
 // because the store's own checks would refuse the database or repeat the finding.
 func (c Checker) Sequences(ctx context.Context) (areBehind bool) {
-	behind, _ := pgcatalog.Behind(ctx, c.Store) // the check of the tables explains a failure
+	behind, _ := pgcatalog.Behind(ctx, c.Store.Postgres) // the check of the tables explains a failure
 	for _, s := range behind {
 		c.Report("sequences", s.Problem()+"; run sequences --write --reason TEXT")
 	}
@@ -35,12 +36,12 @@ const (
 func (c Checker) Order(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
-	sequences, _ := pgcatalog.Sequences(ctx, c.Store) // the check of access reports a failure
+	sequences, _ := pgcatalog.Sequences(ctx, c.Store.Postgres) // the check of access reports a failure
 	for _, s := range sequences {
 		if !s.Readable {
 			continue
 		}
-		order, err := s.Examine(ctx, contract.Of(c.Store).Postgres, time.Time{}, concurrentWrites)
+		order, err := s.Examine(ctx, c.Store.Postgres, time.Time{}, concurrentWrites)
 		switch {
 		case err != nil:
 			c.Warn("sequences", err.Error())
@@ -58,12 +59,12 @@ func (c Checker) Order(ctx context.Context) {
 // Access reports tables that a public API can use. It warns of tables that belong to the wrong
 // role, and of sequences that could not be checked.
 func (c Checker) Access(ctx context.Context) error {
-	exposedErr := pgcatalog.CheckExposure(ctx, c.Store)
-	if errors.Is(exposedErr, storage.ErrUnusable) {
+	exposedErr := pgcatalog.CheckExposure(ctx, c.Store.Postgres)
+	if errors.Is(exposedErr, eventstore.ErrUnusable) {
 		c.Report("public API", exposedErr.Error())
 		exposedErr = nil
 	}
-	misowned, ownersErr := pgcatalog.MisownedTables(ctx, c.Store)
+	misowned, ownersErr := pgcatalog.MisownedTables(ctx, c.Store.Postgres)
 	if err := cmp.Or(exposedErr, ownersErr); err != nil {
 		c.Warn("access", err.Error())
 		return nil
@@ -74,7 +75,7 @@ func (c Checker) Access(ctx context.Context) error {
 		warnings = append(warnings, fmt.Sprintf("some tables belong to %s instead of the others' "+
 			"owner, so DROP OWNED for that role would delete them; run %s", m.Role, m.Remedy))
 	}
-	sequences, err := pgcatalog.Sequences(ctx, c.Store)
+	sequences, err := pgcatalog.Sequences(ctx, c.Store.Postgres)
 	for _, s := range sequences {
 		if !s.Readable {
 			warnings = append(warnings, fmt.Sprintf("the sequence %s was not checked; grant this "+
@@ -109,11 +110,11 @@ func (c Checker) Notifications(ctx context.Context, direct bool) {
 	ctx, cancel := context.WithTimeout(ctx, notifyTimeout)
 	defer cancel()
 	arrived := false
-	_, err := c.Store.Listen(ctx, storage.ListenParams{
+	_, err := c.Store.Listen(ctx, eventstore.ListenParams{
 		Ready: func() { arrived = true; cancel() }, Ring: func() {},
 		Direct: direct,
 	})
-	if arrived || errors.Is(err, storage.ErrUnsupported) {
+	if arrived || errors.Is(err, eventstore.ErrUnsupported) {
 		c.Report("notifications")
 		return
 	}
@@ -123,7 +124,7 @@ func (c Checker) Notifications(ctx context.Context, direct bool) {
 
 // Connections reports whether a MySQL pool is watched. Either kind of pool is correct.
 func (c Checker) Connections(ctx context.Context) {
-	store := contract.Of(c.Store).Watched
+	store := c.Store.MySQL
 	if store != nil && store.IsWatched(ctx) {
 		c.Report("watched connections")
 	} else if store != nil {
@@ -136,13 +137,14 @@ func (c Checker) Connections(ctx context.Context) {
 // that is being verified may be their remedy. No release remedies a full broker.
 func (c Checker) Publishing(ctx context.Context) {
 	s := &survey.Survey{Limit: survey.Limit}
-	if err := survey.NewReader(c.Store, nil).ReadOutbox(ctx, s, storage.StatePending); err != nil {
+	if err := survey.NewReader(c.Store, nil).ReadOutbox(ctx, s,
+		eventstore.StatePending); err != nil {
 		c.Warn("publishing", err.Error())
 		return
 	}
 	for _, t := range s.Topics {
 		i := slices.IndexFunc(s.Unreachable,
-			func(u storage.UnreachableTopic) bool { return u.Topic == t.Name })
+			func(u eventstore.UnreachableTopic) bool { return u.Topic == t.Name })
 		if i >= 0 && survey.IsBrokerFull(s.Unreachable[i].Error) {
 			c.Report("publishing", fmt.Sprintf("the broker has no room for the events of topic "+
 				"%s: %s", t.Name, s.Unreachable[i].Error))
@@ -159,7 +161,7 @@ func (c Checker) Publishing(ctx context.Context) {
 // Indexes warns of the schema's indexes that do not exist, apart from those that the check of the
 // tables has already reported as problems.
 func (c Checker) Indexes(ctx context.Context, reported []string) {
-	store := contract.Of(c.Store).Indexes
+	store := c.Store.Indexes
 	if store == nil {
 		return
 	}
@@ -173,7 +175,7 @@ func (c Checker) Indexes(ctx context.Context, reported []string) {
 
 // Triggers reports the store's triggers that have been turned off, for all sessions or for some.
 func (c Checker) Triggers(ctx context.Context) {
-	disabled, err := pgcatalog.DisabledTriggers(ctx, c.Store)
+	disabled, err := pgcatalog.DisabledTriggers(ctx, c.Store.Postgres)
 	if err != nil {
 		c.Warn("triggers", err.Error())
 	}
@@ -190,13 +192,13 @@ func (c Checker) Grants(ctx context.Context, hasSeveralStores bool, reported []s
 	if hasSeveralStores {
 		conditions = append(conditions, pgcatalog.WithSeveralStores)
 	}
-	for _, consumer := range contract.Of(c.Store).Consumers() {
+	for _, consumer := range declared.Consumers(c.Store) {
 		if consumer.Inbox != nil && consumer.Inbox.Config().Retention > 0 {
 			conditions = append(conditions, pgcatalog.WithInboxRetention)
 		}
 	}
 
-	missing, err := pgcatalog.MissingGrants(ctx, c.Store, conditions)
+	missing, err := pgcatalog.MissingGrants(ctx, c.Store.Postgres, conditions)
 	if err != nil {
 		missing = []string{err.Error()}
 	}
@@ -206,12 +208,12 @@ func (c Checker) Grants(ctx context.Context, hasSeveralStores bool, reported []s
 
 // Replication warns if the service can act on a commit that the server's replica lacks.
 func (c Checker) Replication(ctx context.Context) {
-	if store := contract.Of(c.Store).SemiSync; store != nil {
+	if store := c.Store.MySQL; store != nil {
 		c.checkSemiSync(ctx, store)
 		return
 	}
 
-	switch isRevoked, err := pgcatalog.IsBarrierRevoked(ctx, c.Store); {
+	switch isRevoked, err := pgcatalog.IsBarrierRevoked(ctx, c.Store.Postgres); {
 	case err != nil:
 		c.Warn("replication", err.Error())
 	case isRevoked:
@@ -223,7 +225,7 @@ func (c Checker) Replication(ctx context.Context) {
 
 // checkSemiSync warns if MySQL has stopped waiting for its replicas. That is not a problem for a
 // release, because the server starts to wait again when a replica has caught up.
-func (c Checker) checkSemiSync(ctx context.Context, store contract.SemiSync) {
+func (c Checker) checkSemiSync(ctx context.Context, store parts.MySQL) {
 	switch values, err := store.ReadSemiSync(ctx); {
 	case err != nil:
 		c.Warn("replication", err.Error())

@@ -5,14 +5,14 @@ package verify
 import (
 	"slices"
 
-	"github.com/outboxgen/outboxgen/runtime/service"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
 // Checker runs checks. Its methods pass their findings to Report and Warn. Those that return an
 // error do so only if the verification cannot continue.
 type Checker struct {
-	Store service.Store
+	Store *parts.Store
 	// Report receives the result of a check, which has passed if there are no problems.
 	Report func(check string, problems ...string)
 	// Warn receives findings that do not change the exit code. It does nothing if there are none.

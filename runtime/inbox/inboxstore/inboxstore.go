@@ -2,23 +2,17 @@
 // the store needs them to replace InTx, and an operator's tool to manage dead messages.
 package inboxstore
 
-import "github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-
-// InTxParams describes a transaction of type Tx, and has the function to run in it.
-type InTxParams[Tx any] = inboxstore.InTxParams[Tx]
-
-// InTxResult is the result of InTx.
-type InTxResult = inboxstore.InTxResult
-
-// The parameters of the store's methods with the same names.
-type (
-	ListDeadMessagesParams    = inboxstore.ListDeadMessagesParams
-	ReplayDeadMessagesParams  = inboxstore.ReplayDeadMessagesParams
-	DiscardDeadMessagesParams = inboxstore.DiscardDeadMessagesParams
+import (
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// Handler is the same type as inbox.Handler.
-type Handler = inboxstore.Handler
+// InTxParams describes a transaction of type Tx, and has the function to run in it.
+type InTxParams[Tx any] struct {
+	// Run does the transaction's work. The transaction commits if Run returns nil.
+	Run func(tx Tx) error
+	// Options describe the transaction. A wrapper of the store must pass them on.
+	Options storage.TxOptions
+}
 
-// Config is the same type as inbox.Config.
-type Config = inboxstore.Config
+// InTxResult is the result of InTx.
+type InTxResult struct{}

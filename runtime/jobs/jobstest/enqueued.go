@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
 	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
+	"github.com/outboxgen/outboxgen/internal/runtime/sqlconn"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/payload"
@@ -36,7 +36,7 @@ func RequireEnqueued(t testing.TB, store jobs.Store, tx any, want ...jobs.Args) 
 	t.Helper()
 	var got, wanted []string
 	for _, j := range listEnqueued(t, store, tx) {
-		got = append(got, storage.TypeName(j.Type, j.Version)+" "+string(j.Payload))
+		got = append(got, eventstore.TypeName(j.Type, j.Version)+" "+string(j.Payload))
 		all = append(all, Job{j.ID, j.AvailableAt, jobrows.ValuesOf(j.Headers)})
 	}
 	for _, args := range want {
@@ -52,7 +52,7 @@ func RequireEnqueued(t testing.TB, store jobs.Store, tx any, want ...jobs.Args) 
 
 func listEnqueued(t testing.TB, store jobs.Store, tx any) []jobstore.Job {
 	t.Helper()
-	db := store.JobStore()
+	db := parts.Of(store).Jobs
 	if tx == nil {
 		return listUnfinished(t, db)
 	}
@@ -60,7 +60,7 @@ func listEnqueued(t testing.TB, store jobs.Store, tx any) []jobstore.Job {
 	inTx, err := db.In(t.Context(), tx)
 	check(t, err)
 	visible := listUnfinished(t, inTx)
-	if !hasSpareConnection(store) {
+	if !hasSpareConnection(parts.Of(store)) {
 		return visible
 	}
 
@@ -72,12 +72,12 @@ func listEnqueued(t testing.TB, store jobs.Store, tx any) []jobstore.Job {
 }
 
 // hasSpareConnection asks the pool itself on SQLite, where Spare only says that there is a pool.
-func hasSpareConnection(store jobs.Store) bool {
-	if !store.JobStore().SingleWriter() {
-		return store.JobStore().Spare()
+func hasSpareConnection(store *parts.Store) bool {
+	if !store.Jobs.SingleWriter() {
+		return store.Jobs.Spare()
 	}
-	pool, ok := (*doorbell.Bell)(store.Doorbell()).Pool().(*sql.DB)
-	return ok && adapter.HasSpare(pool)
+	pool, ok := store.Pool.(*sql.DB)
+	return ok && sqlconn.HasSpare(pool)
 }
 
 func listUnfinished(t testing.TB, s jobstore.Statements) []jobstore.Job {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
@@ -18,7 +19,7 @@ import (
 // the test's log and do not fail it. It ignores the queues' rates.
 func Drain(t testing.TB, store jobs.Store, queues ...jobs.Queue) jobs.Stats {
 	t.Helper()
-	defer enclosing.Watch(store.Doorbell(), t.Log)()
+	defer enclosing.Watch(parts.Of(store).Instance, t.Log)()
 	logger := slog.New(slog.NewTextHandler(t.Output(), nil))
 	queues = slices.Clone(queues)
 	for i := range queues {
@@ -54,14 +55,14 @@ func Dying[A jobs.Args](t testing.TB, q jobs.Queue, cause error) jobs.Queue {
 // MakeDue ends the wait of all delayed, snoozed and retrying jobs.
 func MakeDue(t testing.TB, store jobs.Store) {
 	t.Helper()
-	db := store.JobStore()
-	ready, err := db.List(t.Context(), jobstore.Page{State: jobs.StateReady, Limit: math.MaxInt32})
+	db := parts.Of(store).Jobs
+	ready, err := db.List(t.Context(), jobstore.Page{State: jobstore.Ready, Limit: math.MaxInt32})
 	check(t, err)
 	refs := make([]jobstore.Ref, len(ready))
 	for i, j := range ready {
 		refs[i] = j.Ref
 	}
-	_, err = db.Move(t.Context(), refs, jobstore.Move{From: jobs.StateReady, To: jobs.StateReady})
+	_, err = db.Move(t.Context(), refs, jobstore.Move{From: jobstore.Ready, To: jobstore.Ready})
 	check(t, err)
 }
 

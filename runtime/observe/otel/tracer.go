@@ -12,7 +12,7 @@ import (
 	semconv "go.opentelemetry.io/otel/semconv/v1.41.0"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/tracing"
 )
 
@@ -98,7 +98,7 @@ func (t *tracer) start(
 	}
 	if m := op.Messages[0]; len(op.Messages) == 1 {
 		attributes = append(attributes, semconv.MessagingMessageID(m.ID.String()),
-			attribute.String("outboxgen.type", storage.TypeName(m.Type, m.Version)))
+			attribute.String("outboxgen.type", eventstore.TypeName(m.Type, m.Version)))
 	} else {
 		attributes = append(attributes, semconv.MessagingBatchMessageCount(len(op.Messages)))
 	}

@@ -1,51 +1,36 @@
-// Package storage names a generated store, and the parameters of the methods with which a program
-// counts its backlog and manages its dead letters.
-//
-// The store's other methods serve the runtime, and are outside the compatibility promise.
+// Package storage names a generated store, and has the parameters of the methods with which a
+// program counts its backlog and manages its dead letters.
 package storage
 
 import (
-	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"context"
 )
 
 // Store is any generated store, or a wrapper that embeds one.
-type Store = storage.Store
+type Store interface {
+	// Parts returns what the runtime uses of the store. A program has no need to call it.
+	Parts() Parts
+	// CountBacklog counts the events that have not been published yet.
+	CountBacklog(context.Context, CountBacklogParams) (CountBacklogResult, error)
+}
 
-// Operator is the part of a generated store that lists, replays, edits and discards dead letters.
-type Operator = storage.Operator
+// Parts holds a store's operations. Only the runtime can open it, so that the operations can change
+// from one release to the next.
+type Parts any
 
-// ID identifies an event. It is the same type as outbox.ID.
-type ID = storage.ID
-
-// Message is an event as it is stored and published. It is the same type as outbox.Message.
-type Message = storage.Message
-
-// DeadLetter is an event that the relay gave up on, with its attempts and its last error.
-type DeadLetter = storage.DeadLetter
-
-// The parameters and results of the store's methods with the same names.
-type (
-	CountBacklogParams = storage.CountBacklogParams
-	CountBacklogResult = storage.CountBacklogResult
-
-	ListDeadLettersParams = storage.ListDeadLettersParams
-	ListDeadLettersResult = storage.ListDeadLettersResult
-
-	ReplayDeadLettersParams = storage.ReplayDeadLettersParams
-	ReplayDeadLettersResult = storage.ReplayDeadLettersResult
-
-	DiscardDeadLettersParams = storage.DiscardDeadLettersParams
-	DiscardDeadLettersResult = storage.DiscardDeadLettersResult
-
-	EditDeadLetterParams = storage.EditDeadLetterParams
-	EditDeadLetterResult = storage.EditDeadLetterResult
-)
-
-// Generated code uses these types on every engine. They are outside the compatibility promise.
-type (
-	Doorbell = storage.Doorbell
-	Version  = storage.FeatureVersion
-	Erasable = erasestore.Type
-	Subject  = erasestore.Subject
-)
+// Operator is a store that lists, replays, edits and discards dead letters. Every generated store
+// is one.
+type Operator interface {
+	Store
+	// ListDeadLetters returns dead letters, the oldest first.
+	ListDeadLetters(context.Context, ListDeadLettersParams) (ListDeadLettersResult, error)
+	// ReplayDeadLetters makes dead letters pending again, with the same ids and zero attempts. A
+	// Blocking one keeps its position; others go to the end of the outbox. An event that fails
+	// again regains its original Seq, so Seq orders the dead letters of a key.
+	ReplayDeadLetters(context.Context, ReplayDeadLettersParams) (ReplayDeadLettersResult, error)
+	// DiscardDeadLetters deletes dead letters. A Blocking one is removed by the relay, which then
+	// unblocks its key.
+	DiscardDeadLetters(context.Context, DiscardDeadLettersParams) (DiscardDeadLettersResult, error)
+	// EditDeadLetter replaces the payload of a dead letter.
+	EditDeadLetter(context.Context, EditDeadLetterParams) (EditDeadLetterResult, error)
+}

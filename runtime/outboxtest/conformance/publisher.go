@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -77,7 +77,7 @@ func message(key string) *outbox.Message {
 	return &outbox.Message{
 		ID: uuid.New(), Type: "thing.happened", Version: 1, Source: "outboxgen/conformance",
 		Topic: Topic, Key: key,
-		Payload: []byte(`{"entity":"` + secretPayload + `"}`), ContentType: storage.ContentType,
+		Payload: []byte(`{"entity":"` + secretPayload + `"}`), ContentType: eventstore.ContentType,
 		CreatedAt: time.Now().UTC().Truncate(time.Microsecond),
 	}
 }
@@ -140,8 +140,8 @@ func testEveryAttribute(p *publishing) {
 	full.CausationID, full.OnlyFor, full.ReplayID = uuid.New(), "inventory", uuid.New()
 	full.CreatedAt = time.Date(2026, 11, 30, 12, 0, 0, 123_456_000, time.UTC)
 	full.Headers = map[string]string{
-		storage.HeaderTraceparent: "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01",
-		"tenant":                  "Käse & Co: a=b; 100%", "empty": "",
+		eventstore.HeaderTraceparent: "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01",
+		"tenant":                     "Käse & Co: a=b; 100%", "empty": "",
 	}
 	binary, empty := message("k"), message("")
 	binary.ContentType = "application/octet-stream"
@@ -179,7 +179,7 @@ func testEveryAttribute(p *publishing) {
 // testStoreHeader fills the event's own headers, since a relay adds the name beyond their limit.
 func testStoreHeader(p *publishing) {
 	const store, each = "Acme-EU_1.a", outbox.MaxHeaderBytes / 16
-	headers := map[string]string{storage.HeaderStore: store}
+	headers := map[string]string{eventstore.HeaderStore: store}
 	for n := range 16 { // more than SQS's ten attributes
 		name := fmt.Sprint("a", n)
 		headers[name] = strings.Repeat("x", each-len(name))
@@ -197,7 +197,7 @@ func testStoreHeader(p *publishing) {
 	for _, got := range p.receive(len(envelopes)) {
 		if !maps.Equal(got.Headers, headers) {
 			p.Errorf("envelope %q: got the store %q among %d headers, want %q among %d",
-				envelopes[got.ID], got.Headers[storage.HeaderStore], len(got.Headers), store,
+				envelopes[got.ID], got.Headers[eventstore.HeaderStore], len(got.Headers), store,
 				len(headers))
 		}
 	}

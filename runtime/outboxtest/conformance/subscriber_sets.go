@@ -38,9 +38,9 @@ func testSets(s *subscribing) {
 		}
 		return nil
 	}
-	m := s.subscribe(inbox.New("sets", new(meminbox.Store[struct{}]),
-		map[string]inbox.Route[struct{}]{
-			message("").TypeName(): func(ctx context.Context, _ struct{}, m *outbox.Message) error {
+	m := s.subscribe(inbox.New("sets", new(meminbox.Store),
+		map[string]inbox.Route[any]{
+			message("").TypeName(): func(ctx context.Context, _ any, m *outbox.Message) error {
 				return inbox.JoinSet(ctx, m, string(m.Payload), handle)
 			},
 		}).Configure(inbox.Config{Set: 8}), subscribe.Config{})

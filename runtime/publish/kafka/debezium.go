@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -30,7 +30,7 @@ func header(r *kgo.Record, name string) []byte {
 }
 
 // sightingOf returns the outbox row from which Debezium made r, or false for any other record.
-func sightingOf(r *kgo.Record) (s storage.Sighting, ok bool) {
+func sightingOf(r *kgo.Record) (s eventstore.Sighting, ok bool) {
 	id := header(r, headerID)
 	if id == nil || !bytes.Equal(id, header(r, "ce_id")) || s.ID.UnmarshalText(id) != nil {
 		return s, false

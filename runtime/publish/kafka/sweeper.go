@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -99,7 +99,7 @@ const (
 )
 
 // WatchBroker implements outbox.Watcher.
-func (s *sweeper) WatchBroker(ctx context.Context, p storage.WatchParams) error {
+func (s *sweeper) WatchBroker(ctx context.Context, p eventstore.WatchParams) error {
 	clientCtx, disconnect := context.WithCancel(context.WithoutCancel(ctx))
 	defer disconnect()
 	var joins joinWatch
@@ -142,7 +142,7 @@ func (s *sweeper) WatchBroker(ctx context.Context, p storage.WatchParams) error 
 }
 
 // sweep settles the next records. After an error, such as a recreated topic, it needs a new client.
-func (s *sweeper) sweep(ctx context.Context, client *kgo.Client, p storage.WatchParams) error {
+func (s *sweeper) sweep(ctx context.Context, client *kgo.Client, p eventstore.WatchParams) error {
 	polling, cancel := context.WithTimeout(ctx, sweepIdle)
 	defer cancel()
 	fetches := client.PollRecords(polling, sweepSize)
@@ -153,7 +153,7 @@ func (s *sweeper) sweep(ctx context.Context, client *kgo.Client, p storage.Watch
 		p.Report(client.Ping(pinging))
 		return nil
 	}
-	var seen []storage.Sighting
+	var seen []eventstore.Sighting
 	for _, r := range records {
 		if found, ok := sightingOf(r); ok {
 			found.Topic, found.Key = r.Topic, string(r.Key)

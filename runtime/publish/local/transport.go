@@ -12,7 +12,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/broker/report"
 	"github.com/outboxgen/outboxgen/internal/runtime/pausing"
 	"github.com/outboxgen/outboxgen/internal/runtime/presence"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -116,7 +115,7 @@ func (t *Transport) Subscriber(
 ) (transport.Subscriber, error) {
 	m := &maintainer{gate: t.gateOf(c)}
 	s, err := subscribe.New(nil, c.Handler, config)
-	if h, ok := c.Handler.(inboxstore.Maintained); ok && err != nil {
+	if h, ok := c.Handler.(inbox.Maintained); ok && err != nil {
 		// A retention may be too short only for the delays of a broker's redeliveries.
 		delay := h.Config().Retention / 2
 		config.MinRetryDelay, config.MaxRetryDelay = min(delay, time.Second), delay

@@ -14,7 +14,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
@@ -79,7 +78,7 @@ func NewOrderedSubscriber(
 	if err := config.validate(js.Conn()); err != nil {
 		return nil, err
 	}
-	if m, ok := handler.(inboxstore.Maintained); ok && config.Partitions > 1 {
+	if m, ok := handler.(inbox.Maintained); ok && config.Partitions > 1 {
 		for _, f := range m.Config().Formats {
 			if f.External && len(f.Key) > 0 { // partitionOf must not depend on the catalogue
 				return nil, fmt.Errorf("outboxnats: other systems may send %s without a "+

@@ -14,7 +14,6 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 )
 
@@ -169,7 +168,7 @@ func (s *OrderedSubscriber) previousLayout(
 		previous.last = max(previous.last, l.last)
 	}
 	from := max(previous.floor, own.last) + 1
-	m, ok := handler.(inboxstore.Maintained)
+	m, ok := handler.(inbox.Maintained)
 	if ok && m.Config().Retention > 0 && from <= previous.last {
 		err = s.checkRemembered(ctx, config.Consumer, from, previous.last, m.Config().Retention)
 	}

@@ -10,7 +10,6 @@ import (
 	"cloud.google.com/go/pubsub/v2/apiv1/pubsubpb"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/transport"
@@ -26,7 +25,7 @@ type subscription struct {
 
 func (p *project) subscriptionsOf(t transport.Topology, c transport.Consumer) (all []subscription) {
 	var formats []inbox.Format
-	if m, ok := c.Handler.(inboxstore.Maintained); ok {
+	if m, ok := c.Handler.(inbox.Maintained); ok {
 		formats = m.Config().Formats
 	}
 	for _, topic := range c.AllTopics() {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	"github.com/outboxgen/outboxgen/internal/runtime/broker/codecs"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -99,7 +98,7 @@ func (t *Transport) queue(topology transport.Topology, c transport.Consumer) wir
 // foreignTopics returns the consumer's topics that another system may own. Imported topics are not
 // among them: their service accepts our exchange, and waiting for it would miss its first events.
 func foreignTopics(topology transport.Topology, c transport.Consumer) []string {
-	m, known := c.Handler.(inboxstore.Maintained)
+	m, known := c.Handler.(inbox.Maintained)
 	return slices.DeleteFunc(c.AllTopics(), func(topic string) bool {
 		external := func(f inbox.Format) bool { return f.External && f.Topic == topic }
 		return topology.Publishes(topic) ||

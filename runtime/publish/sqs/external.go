@@ -6,7 +6,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 )
@@ -42,7 +41,7 @@ func withExternal(c wired.SQSQueue, handler inbox.Handler) wired.SQSQueue {
 }
 
 func formatsOf(handler inbox.Handler) []inbox.Format {
-	if m, ok := handler.(inboxstore.Maintained); ok {
+	if m, ok := handler.(inbox.Maintained); ok {
 		return m.Config().Formats
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"net/http"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -53,7 +53,7 @@ func encode(m *outbox.Message) ([]byte, error) {
 	}
 	x := extensions{
 		Topic:       m.Topic,
-		Traceparent: m.Headers[storage.HeaderTraceparent], Tracestate: m.Headers["tracestate"],
+		Traceparent: m.Headers[eventstore.HeaderTraceparent], Tracestate: m.Headers["tracestate"],
 	}
 	if len(m.Headers) > 0 {
 		text, _ := json.Marshal(m.Headers) // strings always encode

@@ -10,9 +10,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker/report"
-	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 )
 
@@ -78,7 +77,7 @@ type insistingConsumer struct {
 func findInsisting(handlers []inbox.Handler) (all []insistingConsumer) {
 	for _, h := range handlers {
 		c, ok := h.(interface{ Handles(string) bool })
-		if p := delivery.PolicyOfHandler(h); ok && p.Retries {
+		if p := declared.PolicyOfHandler(h); ok && p.Retries {
 			all = append(all, insistingConsumer{c.Handles, p})
 		}
 	}
@@ -148,7 +147,7 @@ func (k *knownPolicies) of(event string) relayed.Policy {
 // checkBackoff warns if a consumer's senders may not follow its backoff. The limit is this
 // service's own MaxRetryAfter, since those of the senders are unknown.
 func checkBackoff(subject report.Subject, handler inbox.Handler, limit time.Duration) {
-	h, ok := handler.(inboxstore.Maintained)
+	h, ok := handler.(inbox.Maintained)
 	if !ok || h.Config().MaxRetryDelay == 0 {
 		return
 	}

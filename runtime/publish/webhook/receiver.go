@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/pausing"
@@ -59,13 +60,13 @@ type Receiver struct {
 	log       *slog.Logger
 	maxBytes  int64
 	large     largeBodies
-	consumers []subscribe.Pushed
+	consumers []*subscribe.Pushed
 	handlers  []inbox.Handler // of the consumers
 	insisting []insistingConsumer
 	tickets   tickets
 	roster    *presence.Roster
-	names     []string                    // of the consumers whose handlers are inboxes
-	byName    map[string]subscribe.Pushed // the same consumers
+	names     []string                     // of the consumers whose handlers are inboxes
+	byName    map[string]*subscribe.Pushed // the same consumers
 }
 
 // NewReceiver returns a receiver for handlers, which are usually generated inboxes.
@@ -85,7 +86,7 @@ func NewReceiver(config ReceiverConfig, handlers ...inbox.Handler) (*Receiver, e
 	r := &Receiver{
 		keys: keys, senders: maps.Clone(config.Senders), log: cmp.Or(config.Logger, slog.Default()),
 		maxBytes: int64(cmp.Or(config.MaxBytes, 2<<20)),
-		roster:   presence.NewRoster(config.Name, handlers), byName: map[string]subscribe.Pushed{},
+		roster:   presence.NewRoster(config.Name, handlers), byName: map[string]*subscribe.Pushed{},
 	}
 	r.handlers = slices.Clone(handlers)
 	r.insisting = findInsisting(handlers)
@@ -158,7 +159,7 @@ func (r *Receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		d := newDelivery()
 		event = d.Message.Type
 		if delay, err := c.Deliver(ctx, d); err != nil {
-			policy := delivery.PolicyOfFailure(r.handlers[i], err)
+			policy := declared.PolicyOfFailure(r.handlers[i], err)
 			refusals = append(refusals, refusal{err, delay, policy})
 		}
 	}

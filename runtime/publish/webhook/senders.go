@@ -11,7 +11,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	"github.com/outboxgen/outboxgen/internal/runtime/external"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -24,7 +23,7 @@ func checkSenders(senders map[string]Verifier, handlers []inbox.Handler) error {
 	for _, topic := range slices.Sorted(maps.Keys(senders)) {
 		hasTopic := func(f inbox.Format) bool { return f.Topic == topic }
 		mayHandle := func(h inbox.Handler) bool {
-			m, ok := h.(inboxstore.Maintained)
+			m, ok := h.(inbox.Maintained)
 			return !ok || slices.ContainsFunc(m.Config().Formats, hasTopic)
 		}
 		switch {

@@ -24,7 +24,7 @@ type sharedServer struct {
 	err   error // valid once ended is closed
 
 	// running maps the names of the running receiver's consumers to their subscribers.
-	running atomic.Pointer[map[string]subscribe.Pushed]
+	running atomic.Pointer[map[string]*subscribe.Pushed]
 }
 
 // serverUser keeps the server running.

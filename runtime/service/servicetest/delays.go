@@ -8,18 +8,16 @@ import (
 	"math"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/binding"
-	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
 // skip ends the next delay, and reports whether any work may have become due.
-func (r *run[Tx]) skip(ctx context.Context, handlers binding.Set) (more bool, _ error) {
+func (r *run) skip(ctx context.Context, handlers binding.Set) (more bool, _ error) {
 	events, eventsErr := r.waitingEvents(ctx)
 	waiting, jobsErr := r.waitingJobs(ctx, handlers)
-	database, err := r.store.Inspect(ctx, storage.InspectParams{})
+	database, err := r.store.Inspect(ctx, eventstore.InspectParams{})
 	if err := cmp.Or(eventsErr, jobsErr, err); err != nil {
 		return false, err
 	}
@@ -33,21 +31,21 @@ func (r *run[Tx]) skip(ctx context.Context, handlers binding.Set) (more bool, _ 
 	return true, next.end()
 }
 
-func (r *run[Tx]) waitingEvents(ctx context.Context) (all []delay, _ error) {
-	for _, state := range []storage.State{storage.StatePending, storage.StateDelayed} {
+func (r *run) waitingEvents(ctx context.Context) (all []delay, _ error) {
+	for _, state := range []eventstore.State{eventstore.StatePending, eventstore.StateDelayed} {
 		found, err := r.store.FindEvents(ctx,
-			storage.FindEventsParams{State: state, Limit: maxCalls})
+			eventstore.FindEventsParams{State: state, Limit: maxCalls})
 		if err != nil {
 			return nil, err
 		}
 		for _, e := range found.Events {
 			d := delay{id: e.Message.ID, seq: e.Seq, due: e.NextAt, end: func() error {
-				if store := contract.Of(r.store).Delays; store != nil {
+				if store := r.store.Delays; store != nil {
 					return store.EndDelay(ctx, e)
 				}
 				return errors.New("only a generated store can skip delays")
 			}}
-			if state == storage.StateDelayed {
+			if state == eventstore.StateDelayed {
 				d.due = e.At
 			}
 			all = append(all, d)
@@ -56,13 +54,13 @@ func (r *run[Tx]) waitingEvents(ctx context.Context) (all []delay, _ error) {
 	return all, nil
 }
 
-func (r *run[Tx]) waitingJobs(ctx context.Context, handlers binding.Set) (all []delay, _ error) {
-	store := contract.Of(r.store).Jobs
-	if store == nil {
+func (r *run) waitingJobs(ctx context.Context, handlers binding.Set) (all []delay, _ error) {
+	store := r.store
+	if store.Jobs == nil {
 		return nil, nil
 	}
-	db := store.JobStore()
-	found, err := db.List(ctx, jobstore.Page{State: jobs.StateReady, Limit: math.MaxInt32})
+	db := store.Jobs
+	found, err := db.List(ctx, jobstore.Page{State: jobstore.Ready, Limit: math.MaxInt32})
 	for _, j := range found {
 		if q := handlers.Queue(j.Queue); q == nil || !q.Handled {
 			continue
@@ -77,7 +75,7 @@ func (r *run[Tx]) waitingJobs(ctx context.Context, handlers binding.Set) (all []
 }
 
 // snoozedMessages returns the messages whose handlers have asked for them later, oldest first.
-func (r *run[Tx]) snoozedMessages() (all []delay) {
+func (r *run) snoozedMessages() (all []delay) {
 	byAge := func(a, b receipt) int {
 		return cmp.Or(cmp.Compare(a.message, b.message), cmp.Compare(a.consumer, b.consumer))
 	}

@@ -8,11 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -39,7 +40,7 @@ func (b *broker) forgetAcknowledgements() {
 }
 
 // publish moves the due events to the broker.
-func (r *run[Tx]) publish(ctx context.Context, handlers binding.Set) error {
+func (r *run) publish(ctx context.Context, handlers binding.Set) error {
 	var published outboxtest.RecordingPublisher
 	relay, err := outbox.NewRelay(r.store, &published,
 		outbox.Config{Logger: r.log, Types: handlers.Types})
@@ -53,14 +54,15 @@ func (r *run[Tx]) publish(ctx context.Context, handlers binding.Set) error {
 }
 
 // injectIntoConsumers makes the consumers' transactions fail at times, until stop is called.
-func (r *run[Tx]) injectIntoConsumers(handlers binding.Set) (stop func()) {
+func (r *run) injectIntoConsumers(handlers binding.Set) (stop func()) {
 	var stopped atomic.Bool
 	for _, c := range handlers.Consumers {
-		i, ok := c.Inbox.(*inbox.Inbox[Tx])
-		if !ok || r.faults.seed == 0 {
+		if r.faults.seed == 0 {
 			continue
 		}
-		i.Use(func(ctx context.Context, _ *outbox.Message, next func(context.Context) error) error {
+		r.use(c.Inbox, func(
+			ctx context.Context, _ *outbox.Message, next func(context.Context) error,
+		) error {
 			if err := next(ctx); err != nil || stopped.Load() {
 				return err
 			}
@@ -75,7 +77,7 @@ func (r *run[Tx]) injectIntoConsumers(handlers binding.Set) (stop func()) {
 
 // deliver tries each unacknowledged message once, and reports whether there was any. Only another
 // version of the same event may pass a message that has failed.
-func (r *run[Tx]) deliver(ctx context.Context, handlers binding.Set) (tried bool) {
+func (r *run) deliver(ctx context.Context, handlers binding.Set) (tried bool) {
 	for _, c := range handlers.Consumers {
 		if !c.Handled {
 			continue
@@ -85,7 +87,8 @@ func (r *run[Tx]) deliver(ctx context.Context, handlers binding.Set) (tried bool
 			at := receipt{c.Name, n}
 			first := failed[m.Key]
 			isHeld := first != nil &&
-				(first.ID != m.ID || relayed.TimesOf(first).Overtook(relayed.TimesOf(&m)))
+				(first.ID != m.ID || relayed.TimesOf(first.Headers,
+					first.CreatedAt).Overtook(relayed.TimesOf(m.Headers, m.CreatedAt)))
 			if r.broker.done[at] || isHeld || len(topics) > 0 && !slices.Contains(topics, m.Topic) {
 				continue
 			}
@@ -106,7 +109,7 @@ func (r *run[Tx]) deliver(ctx context.Context, handlers binding.Set) (tried bool
 	return tried
 }
 
-func (r *run[Tx]) handle(ctx context.Context, c binding.Consumer, at receipt) error {
+func (r *run) handle(ctx context.Context, c binding.Consumer, at receipt) error {
 	m := r.broker.messages[at.message]
 	outcome, err := c.Inbox.Handle(ctx, &m)
 	if errors.Is(err, errInjected) {
@@ -125,12 +128,12 @@ func (r *run[Tx]) handle(ctx context.Context, c binding.Consumer, at receipt) er
 
 	r.broker.done[at] = err == nil
 	switch {
-	case errors.Is(err, inbox.ErrBlocked) && !delivery.PolicyOfFailure(c.Inbox, err).Blocks:
+	case errors.Is(err, inbox.ErrBlocked) && !declared.PolicyOfFailure(c.Inbox, err).Blocks:
 		r.result.Dead++
 		r.broker.holding[at] = true
 		r.logParked(ctx, c, &m)
 	case err != nil:
-		delivery.LoggerOf(r.log, c.Inbox, &m).Warn("an event was not applied", "error", err)
+		declared.LoggerOf(r.log, c.Inbox, &m).Warn("an event was not applied", "error", err)
 	case outcome == inbox.OutcomeParked:
 		r.result.Dead++
 		r.logParked(ctx, c, &m)
@@ -142,11 +145,11 @@ func (r *run[Tx]) handle(ctx context.Context, c binding.Consumer, at receipt) er
 }
 
 // logParked reads the error from the dead inbox, because Handle does not return it.
-func (r *run[Tx]) logParked(ctx context.Context, c binding.Consumer, m *outbox.Message) {
+func (r *run) logParked(ctx context.Context, c binding.Consumer, m *outbox.Message) {
 	p := inboxstore.ListDeadMessagesParams{Limit: 1}
 	p.Filter.Consumer, p.Filter.IDs = c.Name, []outbox.ID{m.ID}
-	log := delivery.LoggerOf(r.log, c.Inbox, m).With("consumer", c.Name)
-	if store, ok := r.store.(inbox.Store[Tx]); ok {
+	log := declared.LoggerOf(r.log, c.Inbox, m).With("consumer", c.Name)
+	if store := r.store.Inbox; store != nil {
 		if found, _ := store.ListDeadMessages(ctx, p); len(found.Messages) > 0 {
 			log = log.With("error", found.Messages[0].Error)
 		}

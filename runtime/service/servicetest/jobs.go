@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -16,17 +15,19 @@ import (
 const retryDelay = time.Millisecond
 
 // work runs the due jobs, and reports whether there were any.
-func (r *run[Tx]) work(ctx context.Context, handlers binding.Set) (worked bool, _ error) {
+func (r *run) work(ctx context.Context, handlers binding.Set) (worked bool, _ error) {
 	queues := handledQueues(handlers)
 	for i, q := range queues {
 		queues[i] = withoutWaits(q).Use(r.aroundJob)
 	}
-	store := contract.Of(r.store).Jobs
-	if store == nil || len(queues) == 0 || r.faults.restarting.Load() {
+	store := r.store
+	if store.Jobs == nil || len(queues) == 0 || r.faults.restarting.Load() {
 		return false, nil
 	}
 	config := jobs.Config{Logger: r.log, MinRetryDelay: retryDelay, MaxRetryDelay: retryDelay}
-	runner, err := jobs.NewRunner(faultyStore{store, r.faults}, config, queues...)
+	faulty := *store
+	faulty.Jobs = faultyDB{store.Jobs, r.faults}
+	runner, err := jobs.NewRunner(&faulty, config, queues...)
 	if err != nil {
 		return false, err
 	}
@@ -56,7 +57,7 @@ func withoutWaits(q jobs.Queue) jobs.Queue {
 	return q
 }
 
-func (r *run[Tx]) aroundJob(
+func (r *run) aroundJob(
 	ctx context.Context, job *jobs.Call, next func(context.Context) error,
 ) error {
 	err := next(ctx)
@@ -73,14 +74,6 @@ func (r *run[Tx]) aroundJob(
 	}
 	return r.faults.crash(job.Type.Name)
 }
-
-// faultyStore fails some commits of handlers, including those of Complete and Checkpoint.
-type faultyStore struct {
-	jobs.Store
-	faults *faults
-}
-
-func (s faultyStore) JobStore() jobstore.DB { return faultyDB{s.Store.JobStore(), s.faults} }
 
 type faultyDB struct {
 	jobstore.DB

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/cron"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
@@ -19,7 +18,7 @@ type schedule struct {
 
 // findSchedules parses the schedules of the handled jobs. It keeps those of an earlier call, so
 // that a restart repeats no tick.
-func (r *run[Tx]) findSchedules(handlers binding.Set) error {
+func (r *run) findSchedules(handlers binding.Set) error {
 	if r.schedules != nil {
 		return nil
 	}
@@ -40,9 +39,9 @@ func (r *run[Tx]) findSchedules(handlers binding.Set) error {
 }
 
 // nextTicks returns the next tick of each schedule.
-func (r *run[Tx]) nextTicks(ctx context.Context) (all []delay) {
-	store := contract.Of(r.store).Jobs
-	if store == nil || r.options.WithoutSchedules {
+func (r *run) nextTicks(ctx context.Context) (all []delay) {
+	store := r.store
+	if store.Jobs == nil || r.options.WithoutSchedules {
 		return nil
 	}
 	for _, s := range r.schedules {
@@ -60,7 +59,7 @@ func (r *run[Tx]) nextTicks(ctx context.Context) (all []delay) {
 }
 
 // lastTick returns the latest tick of a job's schedule, or the zero time if it has no schedule.
-func (r *run[Tx]) lastTick(job string) time.Time {
+func (r *run) lastTick(job string) time.Time {
 	for _, s := range r.schedules {
 		if s.job == job {
 			return s.Last(r.clock.now())

@@ -12,9 +12,11 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -70,12 +72,25 @@ type Result struct {
 // remains after 10,000 calls of handlers.
 func Run[S Store[Tx], Tx any](t testing.TB, store S, bind func(S) binding.Set, o Options) Result {
 	t.Helper()
-	defer enclosing.Watch(store.Doorbell(), t.Log)()
+	use := func(h inbox.Handler, m inbox.Middleware) {
+		if i, ok := h.(*inbox.Inbox[Tx]); ok {
+			i.Use(m)
+		}
+	}
+	return runService(t, store, func() binding.Set { return bind(store) }, use, o)
+}
+
+// runService is Run without type parameters. Use adds middleware to a handler that is an inbox.
+func runService(
+	t testing.TB, store storage.Store, bind func() binding.Set, use useFunc, o Options,
+) Result {
+	t.Helper()
+	defer enclosing.Watch(parts.Of(store).Instance, t.Log)()
 	ctx, abort := context.WithCancelCause(t.Context())
 	defer abort(nil)
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	r := &run[Tx]{
-		store: store, log: log, abort: abort, faults: newFaults(o.Seed, log),
+	r := &run{
+		store: parts.Of(store), use: use, log: log, abort: abort, faults: newFaults(o.Seed, log),
 		options: o, clock: newClock(o.Skip), failures: map[string]int{},
 		broker: broker{
 			done: map[receipt]bool{}, holding: map[receipt]bool{}, snoozed: map[receipt]time.Time{},
@@ -88,7 +103,7 @@ func Run[S Store[Tx], Tx any](t testing.TB, store S, bind func(S) binding.Set, o
 	}
 	err := errRestart
 	for err == errRestart {
-		err = r.runProcess(ctx, bind(store))
+		err = r.runProcess(ctx, bind())
 	}
 	if err != nil {
 		t.Fatalf("servicetest: %v", err)
@@ -97,9 +112,12 @@ func Run[S Store[Tx], Tx any](t testing.TB, store S, bind func(S) binding.Set, o
 	return r.result
 }
 
+type useFunc = func(inbox.Handler, inbox.Middleware)
+
 // run holds the state that outlasts a restart of the service.
-type run[Tx any] struct {
-	store  Store[Tx]
+type run struct {
+	store  *parts.Store
+	use    useFunc
 	log    *slog.Logger
 	abort  context.CancelCauseFunc
 	faults *faults
@@ -116,7 +134,7 @@ type run[Tx any] struct {
 }
 
 // runProcess runs the handlers until no work is due, or until it returns errRestart.
-func (r *run[Tx]) runProcess(ctx context.Context, handlers binding.Set) error {
+func (r *run) runProcess(ctx context.Context, handlers binding.Set) error {
 	if err := handlers.Check(); err != nil {
 		return err
 	}
@@ -149,7 +167,7 @@ func (r *run[Tx]) runProcess(ctx context.Context, handlers binding.Set) error {
 }
 
 // count counts a call of a handler, and ends the run at a limit.
-func (r *run[Tx]) count(subject string, failure error) {
+func (r *run) count(subject string, failure error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.calls++
@@ -163,6 +181,6 @@ func (r *run[Tx]) count(subject string, failure error) {
 	}
 }
 
-func (r *run[Tx]) giveUp(subject string, failure error) {
+func (r *run) giveUp(subject string, failure error) {
 	r.abort(fmt.Errorf("%s has failed %d times: %w", subject, maxFailures, failure))
 }

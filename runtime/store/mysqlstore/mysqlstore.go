@@ -6,60 +6,42 @@ package mysqlstore
 import (
 	"database/sql"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/migrator"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/outboxdb"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/tables"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/queries"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
+	"github.com/outboxgen/outboxgen/runtime/store"
 )
 
-type sqlTx = *sql.Tx
-
-// The parts of a store whose transactions have type Tx. Every store has an Outbox.
-type (
-	Outbox[Tx sqlTx] = mysql.Outbox[Tx]
-	Inbox[Tx sqlTx]  = mysql.Inbox[Tx]
-	Jobs[Tx sqlTx]   = mysql.Jobs[Tx]
-	Keys[Tx sqlTx]   = mysql.Keys[Tx]
-	Eraser[Tx sqlTx] = mysql.Eraser[Tx]
-)
-
-// The description of a catalogue.
-type (
-	Settings  = adapter.Settings
-	Names     = tables.Names
-	Tables    = adapter.Tables
-	Migration = migrator.Step
-)
+// Catalogue holds what all the stores of a catalogue have in common.
+type Catalogue = mysql.Catalogue
 
 // Queries has a function for each statement of a service's queries.sql, and DB is what they run
 // on. Generated code converts their parameters to those of its own sqlc package, so it stops
 // compiling if a statement and the runtime disagree.
 type (
-	Queries = outboxdb.Own
-	DB      = outboxdb.DBTX
+	Queries = queries.Own
+	DB      = query.Conn
 
-	InsertEventParams           = outboxdb.InsertEventParams
-	InsertDelayedParams         = outboxdb.InsertDelayedParams
-	InsertEventWithPolicyParams = outboxdb.InsertEventWithPolicyParams
-	ClaimUnheldParams           = outboxdb.ClaimUnheldParams
-	ClaimEventParams            = outboxdb.ClaimEventParams
-	InsertJobParams             = outboxdb.InsertJobParams
-	InsertKeyParams             = outboxdb.InsertKeyParams
-	InsertJobsParams            = outboxdb.InsertJobsParams
+	ClaimEventParams            = queries.OwnClaimEventParams
+	ClaimUnheldParams           = queries.OwnClaimUnheldParams
+	InsertDelayedParams         = queries.OwnInsertDelayedParams
+	InsertEventParams           = queries.OwnInsertEventParams
+	InsertEventWithPolicyParams = queries.OwnInsertEventWithPolicyParams
+	InsertJobParams             = queries.OwnInsertJobParams
+	InsertJobsParams            = queries.OwnInsertJobsParams
+	InsertKeyParams             = queries.OwnInsertKeyParams
 )
 
-// NewCatalogue returns what all the stores of a catalogue have in common.
-func NewCatalogue(s Settings, q Queries) *mysql.Catalogue { return mysql.NewCatalogue(s, q) }
+// NewCatalogue puts a catalogue's names into the statements.
+func NewCatalogue(s store.Settings, q Queries) Catalogue { return mysql.NewCatalogue(s, q) }
 
-// AddErasable describes an event or job to package erase. Call it during initialisation.
-func AddErasable(c *mysql.Catalogue, e erasestore.Type) { mysql.AddErasable(c, e) }
-
-// New returns a store that uses pool. Consumers is the number of the catalogue's consumers.
-func New(c *mysql.Catalogue, pool *sql.DB, consumers int) *Outbox[*sql.Tx] {
-	return mysql.New(c, pool, consumers)
+// New returns a store that uses pool. Generated is the value that will hold it. Consumers is the
+// number of the catalogue's consumers.
+func New(c Catalogue, pool *sql.DB, consumers int, generated any) store.Store[*sql.Tx] {
+	return store.Of[*sql.Tx](mysql.New(c, pool, consumers, generated))
 }
 
-// Detached returns a store without a pool, which a zero generated Store uses.
-func Detached(c *mysql.Catalogue) *Outbox[*sql.Tx] { return mysql.Detached(c) }
+// Detached returns a store without a pool, which works only in its callers' transactions.
+func Detached(c Catalogue, generated any) store.Store[*sql.Tx] {
+	return store.Of[*sql.Tx](mysql.Detached(c, generated))
+}

@@ -11,8 +11,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/connbudget"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgcatalog"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -55,7 +56,7 @@ func (w *watcher) Query(ctx context.Context, schema, statement string, args, des
 	if reused && w.conn == nil && !pgconn.Timeout(err) { // the server may have closed only this one
 		err = w.query(ctx, schema, statement, args, dest)
 	}
-	switch state := adapter.SQLState(err); {
+	switch state := handlertx.SQLState(err); {
 	case err == nil:
 	case w.conn == nil:
 		return fmt.Errorf("%w: %w", connbudget.ErrDisconnected, err)
@@ -63,7 +64,7 @@ func (w *watcher) Query(ctx context.Context, schema, statement string, args, des
 		return fmt.Errorf("%w: %w", connbudget.ErrSlow, err)
 	case state == "42P01", state == "42703": // no such table or column
 		missing := fmt.Errorf("%w: %w", outbox.ErrMigrationMissing, err)
-		return cmp.Or[error](w.checkServer(ctx), storage.MigrateAdvice{Err: missing})
+		return cmp.Or[error](w.checkServer(ctx), eventstore.MigrateAdvice{Err: missing})
 	default:
 		return cmp.Or(w.checkServer(ctx), err)
 	}
@@ -77,7 +78,7 @@ func (w *watcher) checkServer(ctx context.Context) error {
 	defer cancel()
 	var version string
 	_ = w.conn.QueryRow(ctx, "SELECT version()").Scan(&version) // the caller has an error already
-	return adapter.CheckServer(version)
+	return pgcatalog.CheckServer(version)
 }
 
 func (w *watcher) query(ctx context.Context, path, statement string, args, dest []any) error {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
@@ -36,7 +36,7 @@ func (r *Report) CompareRetention(t transport.Topology, topic string, kept time.
 		text = kept.String()
 	}
 	for _, c := range t.Consumers {
-		m, ok := c.Handler.(inboxstore.Maintained)
+		m, ok := c.Handler.(inbox.Maintained)
 		if !ok || !slices.Contains(c.AllTopics(), topic) {
 			continue
 		}

@@ -6,11 +6,12 @@ import (
 	"context"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// Source is implemented by the generated store of a catalogue that has a subject.
+// Source is a part of the store of a catalogue that has a subject.
 type Source interface {
 	// Erasure returns statements that run in tx, or that commit one by one if tx is nil.
 	Erasure(tx any) (Store, error)
@@ -31,18 +32,19 @@ type Store interface {
 	// that exceed maxPayload.
 	Messages(
 		ctx context.Context, after int64, limit, maxPayload int) ([]inboxstore.DeadMessage, error)
-	// DiscardMessage deletes a message and records its event as handled.
-	DiscardMessage(ctx context.Context, d inboxstore.DeadMessage) (found bool, err error)
+	// DiscardMessage deletes a message and records its event as handled. It needs a transaction,
+	// in which the caller has locked the message's holds.
+	DiscardMessage(ctx context.Context, number int64) (found bool, err error)
 
 	// LastKeyExpiry returns the latest expiry of an idempotency key before a time, or zero.
 	LastKeyExpiry(ctx context.Context, before time.Time) (time.Time, error)
 
 	// Actions returns the ID, Reason and Selection of audit log entries, by id.
-	Actions(ctx context.Context, after storage.ID, limit int) ([]storage.Action, error)
-	// RecordAction is like storage.Operator.RecordAction.
-	RecordAction(ctx context.Context, a storage.Action) error
+	Actions(ctx context.Context, after storage.ID, limit int) ([]eventstore.Action, error)
+	// RecordAction is like eventstore.Operator.RecordAction.
+	RecordAction(ctx context.Context, a eventstore.Action) error
 	// RewriteAction replaces an entry's Reason and Selection.
-	RewriteAction(ctx context.Context, a storage.Action) error
+	RewriteAction(ctx context.Context, a eventstore.Action) error
 }
 
 // Table is the name of a table, without its prefix.
@@ -110,7 +112,7 @@ type Subject struct {
 // Page selects the rows after a position.
 type Page struct {
 	Table Table
-	After storage.PageEnd
+	After eventstore.PageEnd
 	Limit int
 	// MaxBytes is the largest Row.Size for which Payload and Result are read.
 	MaxBytes int64
@@ -118,7 +120,7 @@ type Page struct {
 
 // Row is an event or job.
 type Row struct {
-	storage.PageEnd
+	eventstore.PageEnd
 	ID              storage.ID
 	Type            string
 	Version         int
@@ -133,15 +135,7 @@ type Row struct {
 
 	Error           string // of the last attempt
 	Cursor, Failure string // of a job
-	Policy          string // of a pending event; see storage.ParsePolicy
-}
-
-// Progress is the state of a running erasure.
-type Progress struct {
-	Pass    int // from 1
-	Table   string
-	Scanned int // rows, in all passes
-	Erased  int
+	Policy          string // of a pending event; see eventstore.ParsePolicy
 }
 
 // Consumer is a consumer of the service that may still receive the person's data.

@@ -3,18 +3,19 @@ package jobstore
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Base has the operations that only some engines have. A store embeds it, and overrides those that
 // its engine supports.
 type Base struct{}
 
-// Overflow returns storage.ErrUnsupported.
-func (Base) Overflow(context.Context, Read) error { return storage.ErrUnsupported }
+// Overflow returns eventstore.ErrUnsupported.
+func (Base) Overflow(context.Context, Read) error { return eventstore.ErrUnsupported }
 
-// Probe returns storage.ErrUnsupported.
-func (Base) Probe(context.Context, []Probe) ([]Hit, error) { return nil, storage.ErrUnsupported }
+// Probe returns eventstore.ErrUnsupported.
+func (Base) Probe(context.Context, []Probe) ([]Hit, error) { return nil, eventstore.ErrUnsupported }
 
 // GuardsHeld returns 0, because the engine cannot tell.
 func (Base) GuardsHeld(context.Context, int) (int, error) { return 0, nil }

@@ -7,7 +7,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // DB is a database with job tables. Its own Statements commit one by one.
@@ -22,7 +22,7 @@ type DB interface {
 	// Spare reports whether the pool can supply a connection without waiting.
 	// With a single writer, it reports whether the store has a pool.
 	Spare() bool
-	// Overflow calls read on a connection beyond the pool. An error wraps storage.ErrUnsupported
+	// Overflow calls read on a connection beyond the pool. An error wraps eventstore.ErrUnsupported
 	// unless another attempt is likely to succeed.
 	Overflow(ctx context.Context, read Read) error
 	// In returns statements that run in tx, a transaction of the store's driver.
@@ -32,7 +32,7 @@ type DB interface {
 	Transact(ctx context.Context, idle time.Duration, f func(Statements) error) error
 	// Handle runs a handler's transaction. It reports inbox.ErrTxEnded and inbox.ErrConnectionLost.
 	Handle(ctx context.Context, h Handler) error
-	// Probe runs all probes in one statement, or returns storage.ErrUnsupported.
+	// Probe runs all probes in one statement, or returns eventstore.ErrUnsupported.
 	Probe(ctx context.Context, probes []Probe) ([]Hit, error)
 	// Reserve returns a connection that handlers cannot take.
 	Reserve(ctx context.Context) (Reserved, error)

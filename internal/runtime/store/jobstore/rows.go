@@ -3,7 +3,7 @@ package jobstore
 import (
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // State is a job's stored state.

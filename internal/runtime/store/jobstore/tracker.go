@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // tracker is the part of Editor that uses the table job_tracked.

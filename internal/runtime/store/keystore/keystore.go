@@ -1,14 +1,14 @@
-// Package keystore is the contract between idempotent endpoints and the database adapters. The
-// adapters depend on this package, so that a service without endpoints does not import their code.
-//
-// Programs use these types through their aliases in package idempotency.
+// Package keystore says what idempotent endpoints need of a database, and has the values that they
+// exchange.
 package keystore
 
 import (
 	"context"
+	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Record is a stored key.
@@ -24,19 +24,13 @@ type KeyExpiry struct {
 	At, Next time.Time // SetKeyExpiries changes At to Next
 }
 
-// Sweeper deletes expired keys.
-type Sweeper interface {
-	// SweepKeys deletes up to limit expired keys, skipping locked ones, and returns their number.
-	SweepKeys(ctx context.Context, limit int) (int, error)
-}
-
-// ClaimParams are the parameters of idempotency.Store.ClaimKey.
-type ClaimParams[Tx any] struct {
+// ClaimParams are the parameters of Store.ClaimKey.
+type ClaimParams struct {
 	ID       []byte
 	Endpoint string
 	TTL      time.Duration // counted from the insert
 	Idle     time.Duration // after which the database should end a silent transaction
-	Run      func(Claim[Tx]) error
+	Run      func(Claim) error
 	Options  storage.TxOptions
 	// ErrTxEnded is the result of the handler's Commit, on engines that can refuse the commit.
 	ErrTxEnded error
@@ -47,9 +41,9 @@ type ClaimParams[Tx any] struct {
 
 // Claim is a transaction that has tried to lock a key. Undo and Insert return inbox.ErrTxEnded if
 // the handler has ended the transaction.
-type Claim[Tx any] struct {
+type Claim struct {
 	Record
-	Tx     Tx
+	Tx     any
 	Locked bool
 	// DeleteExpired deletes the key's row if it has expired.
 	DeleteExpired func() error
@@ -60,12 +54,36 @@ type Claim[Tx any] struct {
 }
 
 // Store keeps idempotency keys.
-type Store[Tx any] interface {
-	Sweeper
+type Store interface {
+	// SweepKeys deletes up to limit expired keys, skipping locked ones, and returns their number.
+	SweepKeys(ctx context.Context, limit int) (int, error)
 	// ReadKey returns a key's row, or the zero Record. It takes no lock.
 	ReadKey(ctx context.Context, id []byte) (Record, error)
 	// ClaimKey begins a transaction, tries the key's lock, then reads the key and calls p.Run. It
 	// commits if Run returns nil. It may pass a live record to Run without a transaction.
-	ClaimKey(ctx context.Context, p ClaimParams[Tx]) error
-	Doorbell() *storage.Doorbell
+	ClaimKey(ctx context.Context, p ClaimParams) error
+
+	// ReadKeyExpiry returns the key with this id, if it exists.
+	ReadKeyExpiry(ctx context.Context, id []byte) ([]KeyExpiry, error)
+	// ListKeyExpiries returns the first keys that expire between two times.
+	ListKeyExpiries(
+		ctx context.Context, from, to time.Time, limit int,
+	) ([]KeyExpiry, error)
+	// SetKeyExpiries updates the keys that have not changed since they were read.
+	SetKeyExpiries(ctx context.Context, keys []KeyExpiry) error
+}
+
+// RecentKeys deletes the keys that have just expired, on an engine with snapshots.
+type RecentKeys interface {
+	SweepRecentKeys(ctx context.Context, within time.Duration, limit int) (int, error)
+}
+
+// Requests holds the state of a store's endpoints within the process. The zero value is ready for
+// use.
+type Requests struct {
+	Running     sync.Map // the ids of running requests
+	Created     atomic.Int64
+	LastSweep   atomic.Int64 // in Unix seconds
+	LastFull    atomic.Int64 // the same, for the last one that read the index from its start
+	SweepFailed atomic.Bool
 }

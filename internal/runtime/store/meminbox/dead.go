@@ -5,11 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 // eachDead calls visit with each dead message, in the order of their numbers.
-func (s *Store[Tx]) eachDead(visit func(*inboxstore.DeadMessage)) {
+func (s *Store) eachDead(visit func(*inboxstore.DeadMessage)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for n := range s.dead {
@@ -18,7 +19,7 @@ func (s *Store[Tx]) eachDead(visit func(*inboxstore.DeadMessage)) {
 }
 
 // deleteDead returns how many of the numbered messages it has deleted.
-func (s *Store[Tx]) deleteDead(numbers []int64) int {
+func (s *Store) deleteDead(numbers []int64) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before := len(s.dead)
@@ -35,9 +36,9 @@ func matches(f inboxstore.Filter, d *inboxstore.DeadMessage) bool {
 		(len(f.IDs) == 0 || slices.Contains(f.IDs, d.ID))
 }
 
-func (s *Store[Tx]) AddDeadMessage(
-	_ context.Context, _ Tx, p inboxstore.AddDeadMessageParams,
-) (r inboxstore.AddDeadMessageResult, _ error) {
+func (s *Store) AddDeadMessage(
+	_ context.Context, _ any, p consumerstore.AddDeadMessageParams,
+) (r consumerstore.AddDeadMessageResult, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for n := range s.dead {
@@ -55,7 +56,7 @@ func (s *Store[Tx]) AddDeadMessage(
 	return r, nil
 }
 
-func (s *Store[Tx]) ListDeadMessages(
+func (s *Store) ListDeadMessages(
 	_ context.Context, p inboxstore.ListDeadMessagesParams,
 ) (r inboxstore.ListDeadMessagesResult, _ error) {
 	s.eachDead(func(d *inboxstore.DeadMessage) {
@@ -66,12 +67,12 @@ func (s *Store[Tx]) ListDeadMessages(
 	return r, nil
 }
 
-func (s *Store[Tx]) CountDeadMessages(
-	_ context.Context, p inboxstore.CountDeadMessagesParams,
-) (r inboxstore.CountDeadMessagesResult, _ error) {
+func (s *Store) CountDeadMessages(
+	_ context.Context, p consumerstore.CountDeadMessagesParams,
+) (r consumerstore.CountDeadMessagesResult, _ error) {
 	s.eachDead(func(d *inboxstore.DeadMessage) {
 		if matches(p.Filter, d) {
-			r.Counts = append(r.Counts, inboxstore.DeadMessageCount{
+			r.Counts = append(r.Counts, consumerstore.DeadMessageCount{
 				Consumer: d.Consumer, Type: d.Type, Version: d.Version, Messages: 1,
 				Oldest: d.DiedAt,
 			})
@@ -80,9 +81,9 @@ func (s *Store[Tx]) CountDeadMessages(
 	return r, nil
 }
 
-func (s *Store[Tx]) ReadWaiting(
-	_ context.Context, p inboxstore.ReadWaitingParams,
-) (r inboxstore.ReadWaitingResult, _ error) {
+func (s *Store) ReadWaiting(
+	_ context.Context, p consumerstore.ReadWaitingParams,
+) (r consumerstore.ReadWaitingResult, _ error) {
 	s.eachDead(func(d *inboxstore.DeadMessage) {
 		isSelected := d.Consumer == p.Consumer && d.Number > p.After && len(r.Messages) < p.Limit
 		if isSelected && d.Replaying {
@@ -92,21 +93,21 @@ func (s *Store[Tx]) ReadWaiting(
 	return r, nil
 }
 
-func (s *Store[Tx]) ReadMessagePayloads(
-	_ context.Context, p inboxstore.WaitingMessagesParams,
-) (inboxstore.ReadMessagePayloadsResult, error) {
+func (s *Store) ReadMessagePayloads(
+	_ context.Context, p consumerstore.WaitingMessagesParams,
+) (consumerstore.ReadMessagePayloadsResult, error) {
 	payloads := map[int64][]byte{}
 	s.eachDead(func(d *inboxstore.DeadMessage) {
 		if slices.Contains(p.Numbers, d.Number) {
 			payloads[d.Number] = d.Payload
 		}
 	})
-	return inboxstore.ReadMessagePayloadsResult{Payloads: payloads}, nil
+	return consumerstore.ReadMessagePayloadsResult{Payloads: payloads}, nil
 }
 
-func (s *Store[Tx]) ReadStates(
-	_ context.Context, _ Tx, p inboxstore.WaitingMessagesParams,
-) (r inboxstore.ReadHeldResult, _ error) {
+func (s *Store) ReadStates(
+	_ context.Context, _ any, p consumerstore.WaitingMessagesParams,
+) (r consumerstore.ReadHeldResult, _ error) {
 	s.eachDead(func(d *inboxstore.DeadMessage) {
 		if slices.Contains(p.Numbers, d.Number) {
 			r.Messages = append(r.Messages, *d)
@@ -115,9 +116,9 @@ func (s *Store[Tx]) ReadStates(
 	return r, nil
 }
 
-func (s *Store[Tx]) MarkReplay(
-	_ context.Context, p inboxstore.MarkReplayParams,
-) (r inboxstore.MarkReplayResult, _ error) {
+func (s *Store) MarkReplay(
+	_ context.Context, p consumerstore.MarkReplayParams,
+) (r consumerstore.MarkReplayResult, _ error) {
 	s.eachDead(func(d *inboxstore.DeadMessage) {
 		isSame := d.Consumer == p.Consumer && d.ID == p.Event && d.Version == p.Version
 		if isSame && d.Replaying != p.Replaying {
@@ -128,7 +129,7 @@ func (s *Store[Tx]) MarkReplay(
 	return r, nil
 }
 
-func (s *Store[Tx]) ReplayDeadMessages(
+func (s *Store) ReplayDeadMessages(
 	_ context.Context, p inboxstore.ReplayDeadMessagesParams,
 ) (r inboxstore.ReplayDeadMessagesResult, _ error) {
 	s.eachDead(func(d *inboxstore.DeadMessage) {
@@ -142,9 +143,9 @@ func (s *Store[Tx]) ReplayDeadMessages(
 	return r, nil
 }
 
-func (s *Store[Tx]) ParkWaitingMessages(
-	_ context.Context, p inboxstore.WaitingMessagesParams,
-) (r inboxstore.WaitingMessagesResult, _ error) {
+func (s *Store) ParkWaitingMessages(
+	_ context.Context, p consumerstore.WaitingMessagesParams,
+) (r consumerstore.WaitingMessagesResult, _ error) {
 	s.eachDead(func(d *inboxstore.DeadMessage) {
 		if slices.Contains(p.Numbers, d.Number) {
 			d.Replaying, d.Blocking, d.Replays = false, false, 0
@@ -154,16 +155,16 @@ func (s *Store[Tx]) ParkWaitingMessages(
 	return r, nil
 }
 
-func (s *Store[Tx]) DiscardDeadMessages(
+func (s *Store) DiscardDeadMessages(
 	_ context.Context, p inboxstore.DiscardDeadMessagesParams,
 ) (r inboxstore.DiscardDeadMessagesResult, _ error) {
 	r.Discarded = s.deleteDead(p.Numbers)
 	return r, nil
 }
 
-func (s *Store[Tx]) ChangeHeld(
-	_ context.Context, _ Tx, p inboxstore.ChangeHeldParams,
-) (r inboxstore.ChangeHeldResult, _ error) {
+func (s *Store) ChangeHeld(
+	_ context.Context, _ any, p consumerstore.ChangeHeldParams,
+) (r consumerstore.ChangeHeldResult, _ error) {
 	if len(p.Add) > 0 {
 		return r, denied{}
 	}

@@ -3,7 +3,7 @@ package meminbox
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 )
 
 // denied is PostgreSQL's refusal of a role without rights.
@@ -12,42 +12,42 @@ type denied struct{}
 func (denied) Error() string    { return "permission denied for table inbox_hold" }
 func (denied) SQLState() string { return "42501" }
 
-func (*Store[Tx]) LockHold(context.Context, Tx, inboxstore.Hold) (inboxstore.Hold, error) {
-	return inboxstore.Hold{}, denied{}
+func (*Store) LockHold(context.Context, any, consumerstore.Hold) (consumerstore.Hold, error) {
+	return consumerstore.Hold{}, denied{}
 }
 
-func (*Store[Tx]) SaveHold(
-	context.Context, Tx, inboxstore.SaveHoldParams,
-) (inboxstore.SaveHoldResult, error) {
-	return inboxstore.SaveHoldResult{}, denied{}
+func (*Store) SaveHold(
+	context.Context, any, consumerstore.SaveHoldParams,
+) (consumerstore.SaveHoldResult, error) {
+	return consumerstore.SaveHoldResult{}, denied{}
 }
 
-func (*Store[Tx]) ReadHeld(
-	context.Context, Tx, inboxstore.ReadHeldParams,
-) (inboxstore.ReadHeldResult, error) {
-	return inboxstore.ReadHeldResult{}, denied{}
+func (*Store) ReadHeld(
+	context.Context, any, consumerstore.ReadHeldParams,
+) (consumerstore.ReadHeldResult, error) {
+	return consumerstore.ReadHeldResult{}, denied{}
 }
 
-func (*Store[Tx]) ListHolds(
-	context.Context, inboxstore.ListHoldsParams,
-) (inboxstore.ListHoldsResult, error) {
-	return inboxstore.ListHoldsResult{}, denied{}
+func (*Store) ListHolds(
+	context.Context, consumerstore.ListHoldsParams,
+) (consumerstore.ListHoldsResult, error) {
+	return consumerstore.ListHoldsResult{}, denied{}
 }
 
-func (*Store[Tx]) ListResolvedHeads(
-	context.Context, inboxstore.HoldsParams,
-) (inboxstore.ListResolvedHeadsResult, error) {
-	return inboxstore.ListResolvedHeadsResult{}, denied{}
+func (*Store) ListResolvedHeads(
+	context.Context, consumerstore.HoldsParams,
+) (consumerstore.ListResolvedHeadsResult, error) {
+	return consumerstore.ListResolvedHeadsResult{}, denied{}
 }
 
-func (*Store[Tx]) MeasureHolds(
-	context.Context, inboxstore.HoldsParams,
-) (inboxstore.MeasureHoldsResult, error) {
-	return inboxstore.MeasureHoldsResult{}, denied{}
+func (*Store) MeasureHolds(
+	context.Context, consumerstore.HoldsParams,
+) (consumerstore.MeasureHoldsResult, error) {
+	return consumerstore.MeasureHoldsResult{}, denied{}
 }
 
-func (*Store[Tx]) RetryWaitingMessages(
-	context.Context, inboxstore.WaitingMessagesParams,
-) (inboxstore.WaitingMessagesResult, error) {
-	return inboxstore.WaitingMessagesResult{}, denied{}
+func (*Store) RetryWaitingMessages(
+	context.Context, consumerstore.WaitingMessagesParams,
+) (consumerstore.WaitingMessagesResult, error) {
+	return consumerstore.WaitingMessagesResult{}, denied{}
 }

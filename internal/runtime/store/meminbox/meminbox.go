@@ -7,18 +7,22 @@ import (
 	"sync"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Store keeps attempts and dead messages, and no rollback undoes them. It remembers no claims, so
 // every event is fresh. It refuses holds, as a database does for a role without rights on them, so
 // failing messages stay with the broker. The zero value is ready for use.
-type Store[Tx any] struct {
-	bell storage.Doorbell
+type Store struct {
+	once  sync.Once
+	parts parts.Store
 
 	mu       sync.Mutex
-	attempts map[inboxstore.ReadAttemptsParams]*attempts
+	attempts map[consumerstore.ReadAttemptsParams]*attempts
 	dead     []inboxstore.DeadMessage
 	numbers  int64 // the last DeadMessage.Number
 }
@@ -29,77 +33,103 @@ type attempts struct {
 	isBegun bool // the last one was counted in advance, and has not ended
 }
 
-var _ inboxstore.Store[any] = (*Store[any])(nil)
+var _ consumerstore.Store = (*Store)(nil)
 
-func (s *Store[Tx]) Doorbell() *storage.Doorbell { return &s.bell }
+// Parts returns parts that have only an inbox.
+func (s *Store) Parts() storage.Parts {
+	s.once.Do(func() { s.parts = parts.Store{Instance: eventstore.NewInstance(), Inbox: s} })
+	return &s.parts
+}
 
-func (*Store[Tx]) InTx(
-	_ context.Context, p inboxstore.InTxParams[Tx],
+// ListAttempts implements consumerstore.Store.
+func (s *Store) ListAttempts(
+	ctx context.Context, consumer string, events []storage.ID,
+) (map[storage.ID]consumerstore.ReadAttemptsResult, error) {
+	found := map[storage.ID]consumerstore.ReadAttemptsResult{}
+	for _, event := range events {
+		r, err := s.ReadAttempts(ctx,
+			consumerstore.ReadAttemptsParams{Consumer: consumer, Event: event})
+		if err != nil {
+			return nil, err
+		}
+		if r.Attempts > 0 {
+			found[event] = r
+		}
+	}
+	return found, nil
+}
+
+// ReadRetry implements consumerstore.Store. The store has no holds.
+func (*Store) ReadRetry(context.Context, string, storage.ID) (int64, time.Time, error) {
+	return 0, time.Time{}, nil
+}
+
+func (*Store) InTx(
+	_ context.Context, p inboxstore.InTxParams[any],
 ) (inboxstore.InTxResult, error) {
-	var tx Tx
-	return inboxstore.InTxResult{}, p.Run(tx)
+	return inboxstore.InTxResult{}, p.Run(nil)
 }
 
-func (*Store[Tx]) Claim(
-	context.Context, Tx, inboxstore.ClaimParams,
-) (inboxstore.ClaimResult, error) {
-	return inboxstore.ClaimResult{Claim: inboxstore.ClaimFresh}, nil
+func (*Store) Claim(
+	context.Context, any, consumerstore.ClaimParams,
+) (consumerstore.ClaimResult, error) {
+	return consumerstore.ClaimResult{Claim: consumerstore.ClaimFresh}, nil
 }
 
-func (*Store[Tx]) ClaimSet(
-	context.Context, Tx, inboxstore.ClaimSetParams,
-) (inboxstore.ClaimSetResult, error) {
-	return inboxstore.ClaimSetResult{}, storage.ErrUnsupported
+func (*Store) ClaimSet(
+	context.Context, any, consumerstore.ClaimSetParams,
+) (consumerstore.ClaimSetResult, error) {
+	return consumerstore.ClaimSetResult{}, eventstore.ErrUnsupported
 }
 
-func (*Store[Tx]) BeginBatch(
-	context.Context, Tx, inboxstore.BeginBatchParams,
-) (inboxstore.BeginBatchResult, error) {
-	return inboxstore.BeginBatchResult{}, storage.ErrUnsupported
+func (*Store) BeginBatch(
+	context.Context, any, consumerstore.BeginBatchParams,
+) (consumerstore.BeginBatchResult, error) {
+	return consumerstore.BeginBatchResult{}, eventstore.ErrUnsupported
 }
 
-func (*Store[Tx]) Redispatch(
-	context.Context, Tx, inboxstore.RedispatchParams,
-) (inboxstore.RedispatchResult, error) {
-	return inboxstore.RedispatchResult{}, nil
+func (*Store) Redispatch(
+	context.Context, any, consumerstore.RedispatchParams,
+) (consumerstore.RedispatchResult, error) {
+	return consumerstore.RedispatchResult{}, nil
 }
 
-func (*Store[Tx]) Handled(
-	context.Context, inboxstore.HandledParams,
-) (inboxstore.HandledResult, error) {
-	return inboxstore.HandledResult{}, nil
+func (*Store) Handled(
+	context.Context, consumerstore.HandledParams,
+) (consumerstore.HandledResult, error) {
+	return consumerstore.HandledResult{}, nil
 }
 
-func (*Store[Tx]) CountHandled(
-	context.Context, inboxstore.CountHandledParams,
-) (inboxstore.CountHandledResult, error) {
-	return inboxstore.CountHandledResult{}, nil
+func (*Store) CountHandled(
+	context.Context, consumerstore.CountHandledParams,
+) (consumerstore.CountHandledResult, error) {
+	return consumerstore.CountHandledResult{}, nil
 }
 
-func (*Store[Tx]) Forget(
-	context.Context, inboxstore.ForgetParams,
-) (inboxstore.ForgetResult, error) {
-	return inboxstore.ForgetResult{}, nil
+func (*Store) Forget(
+	context.Context, consumerstore.ForgetParams,
+) (consumerstore.ForgetResult, error) {
+	return consumerstore.ForgetResult{}, nil
 }
 
-func (*Store[Tx]) ReadHorizon(
-	context.Context, Tx, inboxstore.ReadHorizonParams,
-) (inboxstore.ReadHorizonResult, error) {
-	return inboxstore.ReadHorizonResult{}, nil
+func (*Store) ReadHorizon(
+	context.Context, any, consumerstore.ReadHorizonParams,
+) (consumerstore.ReadHorizonResult, error) {
+	return consumerstore.ReadHorizonResult{}, nil
 }
 
-func (*Store[Tx]) CheckDeadMessages(
-	context.Context, inboxstore.CheckDeadMessagesParams,
-) (inboxstore.CheckDeadMessagesResult, error) {
-	return inboxstore.CheckDeadMessagesResult{}, nil
+func (*Store) CheckDeadMessages(
+	context.Context, consumerstore.CheckDeadMessagesParams,
+) (consumerstore.CheckDeadMessagesResult, error) {
+	return consumerstore.CheckDeadMessagesResult{}, nil
 }
 
 // changeAttempts calls change with a counter, which it creates if necessary.
-func (s *Store[Tx]) changeAttempts(key inboxstore.ReadAttemptsParams, change func(*attempts)) {
+func (s *Store) changeAttempts(key consumerstore.ReadAttemptsParams, change func(*attempts)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.attempts == nil {
-		s.attempts = map[inboxstore.ReadAttemptsParams]*attempts{}
+		s.attempts = map[consumerstore.ReadAttemptsParams]*attempts{}
 	}
 	if s.attempts[key] == nil {
 		s.attempts[key] = new(attempts)
@@ -108,9 +138,9 @@ func (s *Store[Tx]) changeAttempts(key inboxstore.ReadAttemptsParams, change fun
 	s.attempts[key].at = time.Now()
 }
 
-func (s *Store[Tx]) ReadAttempts(
-	_ context.Context, p inboxstore.ReadAttemptsParams,
-) (r inboxstore.ReadAttemptsResult, _ error) {
+func (s *Store) ReadAttempts(
+	_ context.Context, p consumerstore.ReadAttemptsParams,
+) (r consumerstore.ReadAttemptsResult, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if a := s.attempts[p]; a != nil {
@@ -119,16 +149,16 @@ func (s *Store[Tx]) ReadAttempts(
 	return r, nil
 }
 
-func (s *Store[Tx]) ReadAttemptsIn(
-	ctx context.Context, _ Tx, p inboxstore.ReadAttemptsParams,
-) (inboxstore.ReadAttemptsResult, error) {
+func (s *Store) ReadAttemptsIn(
+	ctx context.Context, _ any, p consumerstore.ReadAttemptsParams,
+) (consumerstore.ReadAttemptsResult, error) {
 	return s.ReadAttempts(ctx, p)
 }
 
-func (s *Store[Tx]) CountFailure(
-	_ context.Context, _ Tx, p inboxstore.CountFailureParams,
-) (r inboxstore.CountFailureResult, _ error) {
-	s.changeAttempts(inboxstore.ReadAttemptsParams(p), func(a *attempts) {
+func (s *Store) CountFailure(
+	_ context.Context, _ any, p consumerstore.CountFailureParams,
+) (r consumerstore.CountFailureResult, _ error) {
+	s.changeAttempts(consumerstore.ReadAttemptsParams(p), func(a *attempts) {
 		if !a.isBegun {
 			a.count++
 		}
@@ -138,10 +168,12 @@ func (s *Store[Tx]) CountFailure(
 	return r, nil
 }
 
-func (s *Store[Tx]) BeginAttempt(
-	_ context.Context, p inboxstore.BeginAttemptParams,
-) (r inboxstore.BeginAttemptResult, _ error) {
-	key := inboxstore.ReadAttemptsParams{Consumer: p.Consumer, Event: p.Event, Version: p.Version}
+func (s *Store) BeginAttempt(
+	_ context.Context, p consumerstore.BeginAttemptParams,
+) (r consumerstore.BeginAttemptResult, _ error) {
+	key := consumerstore.ReadAttemptsParams{
+		Consumer: p.Consumer, Event: p.Event, Version: p.Version,
+	}
 	s.changeAttempts(key, func(a *attempts) {
 		if r.Begun = !a.isBegun || int(a.count) < p.Below; r.Begun {
 			a.count++
@@ -151,22 +183,22 @@ func (s *Store[Tx]) BeginAttempt(
 	return r, nil
 }
 
-func (s *Store[Tx]) EndAttempt(
-	_ context.Context, _ Tx, p inboxstore.EndAttemptParams,
-) (inboxstore.EndAttemptResult, error) {
-	s.changeAttempts(inboxstore.ReadAttemptsParams(p), func(a *attempts) {
+func (s *Store) EndAttempt(
+	_ context.Context, _ any, p consumerstore.EndAttemptParams,
+) (consumerstore.EndAttemptResult, error) {
+	s.changeAttempts(consumerstore.ReadAttemptsParams(p), func(a *attempts) {
 		if a.isBegun {
 			a.count--
 			a.isBegun = false
 		}
 	})
-	return inboxstore.EndAttemptResult{}, nil
+	return consumerstore.EndAttemptResult{}, nil
 }
 
-func (s *Store[Tx]) SetAttempts(
-	_ context.Context, _ Tx, p inboxstore.SetAttemptsParams,
-) (inboxstore.SetAttemptsResult, error) {
-	key := inboxstore.ReadAttemptsParams{Consumer: p.Consumer, Event: p.Event}
+func (s *Store) SetAttempts(
+	_ context.Context, _ any, p consumerstore.SetAttemptsParams,
+) (consumerstore.SetAttemptsResult, error) {
+	key := consumerstore.ReadAttemptsParams{Consumer: p.Consumer, Event: p.Event}
 	s.changeAttempts(key, func(a *attempts) { a.count = p.Attempts })
-	return inboxstore.SetAttemptsResult{}, nil
+	return consumerstore.SetAttemptsResult{}, nil
 }

@@ -18,14 +18,13 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // Plan describes a store's tables and the steps that create them.
 type Plan struct {
 	Engine, Schema, Prefix string // from the catalogue's database section
-	Needs                  storage.Schema
+	Needs                  eventstore.Schema
 	Steps                  []Step // in the order of application
 }
 
@@ -164,7 +163,7 @@ func (p Plan) next(ctx context.Context, conn *sql.Conn) (*Step, error) {
 		return nil, err
 	}
 	at := slices.IndexFunc(p.Steps, func(s Step) bool {
-		return !slices.ContainsFunc(found, func(v storage.SchemaVersion) bool {
+		return !slices.ContainsFunc(found, func(v eventstore.SchemaVersion) bool {
 			return v.Feature == s.Feature && v.Version >= s.Version
 		})
 	})
@@ -186,11 +185,11 @@ func (p Plan) checkOwner(ctx context.Context, conn *sql.Conn) error {
 	if err != nil {
 		return fmt.Errorf("read outbox_meta: %w", err)
 	}
-	return adapter.CheckOwner(owner, p.Needs.Service)
+	return eventstore.CheckOwner(owner, p.Needs.Service)
 }
 
 // versions returns the rows of outbox_schema, or nil if that table does not exist.
-func (p Plan) versions(ctx context.Context, conn *sql.Conn) ([]storage.SchemaVersion, error) {
+func (p Plan) versions(ctx context.Context, conn *sql.Conn) ([]eventstore.SchemaVersion, error) {
 	var tables int
 	row := conn.QueryRowContext(ctx, engines[p.Engine].count, p.args(p.Prefix+"outbox_schema")...)
 	if err := row.Scan(&tables); err != nil || tables == 0 {
@@ -202,9 +201,9 @@ func (p Plan) versions(ctx context.Context, conn *sql.Conn) ([]storage.SchemaVer
 		return nil, err
 	}
 	defer func() { _ = rows.Close() }()
-	found := []storage.SchemaVersion{}
+	found := []eventstore.SchemaVersion{}
 	for rows.Next() {
-		var v storage.SchemaVersion
+		var v eventstore.SchemaVersion
 		if err := rows.Scan(&v.Feature, &v.Version, &v.MinCompatible); err != nil {
 			return nil, err
 		}

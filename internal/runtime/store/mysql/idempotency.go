@@ -6,57 +6,61 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/innodb"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/queries"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
-func (s *Store) handlerMayQueue() bool { return s.server.Busy() }
+func (s *engine) HandlerMayQueue() bool { return s.server.Busy() }
 
-func (s *Store) claimKey(ctx context.Context, p keyParams) error {
+func (s *engine) ClaimKey(ctx context.Context, p keystore.ClaimParams) error {
 	p.Options.Idle = p.Idle
 	locked := false
-	run := func(tx *sql.Tx) error {
+	run := func(untyped any) error {
+		tx := untyped.(*sql.Tx)
 		db := s.queriesOn(tx)
-		n, err := db.TryLock(ctx, outboxdb.TryLockParams{LockName: fmt.Sprintf("key %x", p.ID)})
+		n, err := db.TryLock(ctx, queries.TryLockParams{LockName: fmt.Sprintf("key %x", p.ID)})
 		locked = n == 1
 		if !locked {
 			return s.failed("lock the key", err)
 		}
-		key := s.keyQueries(ctx, db, p)
-		key.Read = func() (keystore.Record, error) { // the handler follows if the key has expired
-			return s.readAside(ctx, db,
-				func(ctx context.Context, db *queries) (keystore.Record, error) {
-					return s.keyRecord(db.ReadKey(ctx, p.ID))
-				})
+		key := s.KeyQueries(ctx, db, p)
+		// The handler follows this read if the key has expired.
+		key.Read = func() (r keystore.Record, err error) {
+			err = s.readAside(ctx, tx, func(ctx context.Context, db *operations) (err error) {
+				r, err = s.ReadKey(ctx, db, p.ID)
+				return err
+			})
+			return r, err
 		}
 		key.Undo = func() error { return innodb.UndoHandler(ctx, tx) }
 		return key.Claim(tx, p)
 	}
-	err := s.server.InTx(ctx, inboxstore.InTxParams[*sql.Tx]{Options: p.Options, Run: run})
+	err := s.server.InTx(ctx, inboxstore.InTxParams[any]{Options: p.Options, Run: run})
 	if err != nil || locked {
 		return err
 	}
 	// At SERIALIZABLE, a read in the transaction would wait for the running request.
-	r, err := s.readKeyForReplay(ctx, p.ID)
+	r, err := s.ReadKeyForReplay(ctx, p.ID)
 	if err != nil {
 		return err
 	}
-	return p.Run(keystore.Claim[*sql.Tx]{Record: r})
+	return p.Run(keystore.Claim{Record: r})
 }
 
-// readKeyForReplay reads a key without its lock. The request that holds the lock may have a commit
+// ReadKeyForReplay reads a key without its lock. The request that holds the lock may have a commit
 // that is visible but not yet on the disk, so a response is flushed before it is replayed.
-func (s *Store) readKeyForReplay(ctx context.Context, id []byte) (keystore.Record, error) {
-	r, err := s.keyRecord(s.db.ReadKey(ctx, id))
+func (s *engine) ReadKeyForReplay(ctx context.Context, id []byte) (keystore.Record, error) {
+	r, err := s.ReadKey(ctx, s.db, id)
 	if err == nil && r.Live && s.server.ShowsUnflushed() {
 		err = s.failed("flush the log", s.db.FlushLog(ctx))
 	}
 	return r, err
 }
 
-func insertKey(ctx context.Context, db *queries, q outboxdb.InsertKeyParams) (bool, error) {
+func (db *operations) AddKey(ctx context.Context, q query.InsertKeyParams) (bool, error) {
 	err := db.InsertKey(ctx, q)
 	if innodb.IsDuplicate(err) {
 		return false, nil
@@ -64,11 +68,18 @@ func insertKey(ctx context.Context, db *queries, q outboxdb.InsertKeyParams) (bo
 	return err == nil, err
 }
 
-// SweepRecentKeys is SweepKeys for the keys that expired within the given time.
-func (s Keys[Tx]) SweepRecentKeys(
+// SweepRecentKeys implements keystore.RecentKeys.
+func (s *engine) SweepRecentKeys(
 	ctx context.Context, within time.Duration, limit int,
 ) (int, error) {
-	n, err := s.change(ctx, (*queries).SweepRecentKeys,
-		outboxdb.SweepRecentKeysParams{WithinUs: within.Microseconds(), Count: toInt(limit)})
-	return int(n), s.failed("idempotency: sweep", err)
+	var n int64
+	q := queries.SweepRecentKeysParams{WithinUs: within.Microseconds(), Count: int64(limit)}
+	err := s.write(ctx, func(db *operations) (err error) {
+		n, err = db.SweepRecentKeys(ctx, q)
+		return err
+	})
+	if err != nil {
+		return 0, s.failed("idempotency: sweep", err)
+	}
+	return int(n), nil
 }

@@ -6,91 +6,95 @@ import (
 	"database/sql"
 	"fmt"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/innodb"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/queries"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/portable"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // claimLock names the lock of a claim. innodb.BeginBatch takes the same locks.
 const claimLock = "inbox %x %s"
 
-func (s *Store) claimEvent(
-	ctx context.Context, db *queries, p inboxstore.ClaimParams,
-) (inboxstore.Claim, error) {
-	if err := s.checkBeforeClaim(ctx, db); err != nil {
+func (s *engine) ClaimEvent(
+	ctx context.Context, tx any, p consumerstore.ClaimParams,
+) (consumerstore.Claim, error) {
+	if err := s.checkBeforeClaim(ctx, tx); err != nil {
 		return 0, err
 	}
-	q := outboxdb.ClaimEventParams{Consumer: p.Consumer, EventID: toID(p.Event)}
-	q.LockName = fmt.Sprintf(claimLock, q.EventID, q.Consumer)
-	switch n, err := db.ClaimEvent(ctx, q); {
+	q := query.ClaimEventParams{Consumer: p.Consumer, EventID: p.Event}
+	q.LockName = fmt.Sprintf(claimLock, q.EventID[:], q.Consumer)
+	switch n, err := s.On(tx.(*sql.Tx)).ClaimEvent(ctx, q); {
 	case innodb.IsDuplicate(err):
-		return inboxstore.ClaimDuplicate, nil
+		return consumerstore.ClaimDuplicate, nil
 	case err != nil || n == 1:
-		return inboxstore.ClaimFresh, err
+		return consumerstore.ClaimFresh, err
 	}
-	return inboxstore.ClaimInFlight, nil
+	return consumerstore.ClaimInFlight, nil
 }
 
 // checkBeforeClaim checks the tables' versions and owner. The claim itself must not read the owner.
 // Above READ COMMITTED it would lock that row, which the relay updates, until the handler ends.
-func (s *Store) checkBeforeClaim(ctx context.Context, db *queries) error {
+func (s *engine) checkBeforeClaim(ctx context.Context, tx any) error {
 	return s.checked.Do(func() error {
-		_, err := s.readAside(ctx, db, func(ctx context.Context, db *queries) (any, error) {
-			return nil, s.checkTables(ctx, db)
-		})
-		return err
+		return s.readAside(ctx, tx.(*sql.Tx),
+			func(ctx context.Context, db *operations) error { return s.CheckTables(ctx, db) })
 	})
 }
 
-func (s *Store) claimUnheld(
-	ctx context.Context, db *queries, p inboxstore.ClaimParams,
+func (s *engine) ClaimUnheld(
+	ctx context.Context, tx any, p consumerstore.ClaimParams,
 ) (bool, error) {
-	if err := s.checkBeforeClaim(ctx, db); err != nil {
+	if err := s.checkBeforeClaim(ctx, tx); err != nil {
 		return false, err
 	}
-	if held, known := s.isHeld(ctx, db, p); held {
+	if held, known := s.isHeld(ctx, tx, p); held {
 		return false, nil
 	} else if known {
-		claim, err := s.claimEvent(ctx, db, p)
-		return err == nil && claim == inboxstore.ClaimFresh, err
+		claim, err := s.ClaimEvent(ctx, tx, p)
+		return err == nil && claim == consumerstore.ClaimFresh, err
 	}
-	q := outboxdb.ClaimUnheldParams{
-		Consumer: p.Consumer, EventID: toID(p.Event), Hold: toID(p.Hold),
+	q := query.ClaimUnheldParams{
+		Consumer: p.Consumer, EventID: p.Event, Hold: p.Hold,
 	}
-	q.LockName = fmt.Sprintf(claimLock, q.EventID, q.Consumer)
-	n, err := db.ClaimUnheld(ctx, q)
+	q.LockName = fmt.Sprintf(claimLock, q.EventID[:], q.Consumer)
+	n, err := s.In(tx).ClaimUnheld(ctx, q)
 	if innodb.IsDuplicate(err) {
 		return false, nil
 	}
 	return n == 1, err
 }
 
-// isHeld reads a hold on another connection if db is above READ COMMITTED, where ClaimUnheld would
+// isHeld reads a hold on another connection if tx is above READ COMMITTED, where ClaimUnheld would
 // lock the gap of a missing hold. A hold commits before its key's next message is delivered.
-func (s *Store) isHeld(
-	ctx context.Context, db *queries, p inboxstore.ClaimParams,
+func (s *engine) isHeld(
+	ctx context.Context, tx any, p consumerstore.ClaimParams,
 ) (held, known bool) {
-	if !innodb.MayHaveSnapshot(db.conn.Querier) {
+	if !innodb.MayHaveSnapshot(tx.(*sql.Tx)) {
 		return false, false
 	}
 	return s.server.HasHold(ctx, p.Consumer, p.Hold)
 }
 
-func (s *Store) beginBatch(
-	ctx context.Context, tx *sql.Tx, p inboxstore.BeginBatchParams, next claimFunc,
-) (claimFunc, error) {
-	if err := s.checkBeforeClaim(ctx, s.queriesOn(tx)); err != nil {
-		return next, err
+func (s *engine) BeginBatch(
+	ctx context.Context, tx any, p consumerstore.BeginBatchParams,
+) (consumerstore.BeginBatchResult, error) {
+	result, err := s.Store.BeginBatch(ctx, tx, p)
+	if err := cmp.Or(err, s.checkBeforeClaim(ctx, tx)); err != nil {
+		return result, err
 	}
-	return innodb.BeginBatch(ctx, tx, p, next)
+	result.Next, err = innodb.BeginBatch(ctx, tx.(*sql.Tx), p, result.Next)
+	return result, err
 }
 
-func (s *Store) nextHandler(ctx context.Context, tx *sql.Tx) error {
+func (s *engine) NextHandler(ctx context.Context, tx *sql.Tx) error {
 	return innodb.CheckHandler(ctx, tx)
 }
 
 // RedispatchCaused reads first, since an UPDATE by cause would wait for uncommitted events.
-func (db *queries) RedispatchCaused(ctx context.Context, cause []byte) (int64, error) {
+func (db *operations) RedispatchCaused(ctx context.Context, cause storage.ID) (int64, error) {
 	seqs, err := db.FindCaused(ctx, cause)
 	if len(seqs) == 0 {
 		return 0, err
@@ -98,39 +102,33 @@ func (db *queries) RedispatchCaused(ctx context.Context, cause []byte) (int64, e
 	return db.Redispatch(ctx, seqs)
 }
 
-func (db *queries) CountFailure(ctx context.Context, q outboxdb.CountFailureParams) (int64, error) {
+func (db *operations) CountFailure(ctx context.Context, q query.CountFailureParams) (int, error) {
 	if err := db.Queries.CountFailure(ctx, q); err != nil {
 		return 0, err
 	}
-	rows, err := db.ReadAttempts(ctx, outboxdb.ReadAttemptsParams(q))
+	rows, err := db.ReadAttempts(ctx, q)
 	if len(rows) == 0 {
 		return 0, cmp.Or(err, sql.ErrNoRows)
 	}
 	return rows[0].Attempts, nil
 }
 
-func (db *queries) BeginAttempt(ctx context.Context, q outboxdb.BeginAttemptParams) (int64, error) {
-	row := outboxdb.LockAttemptsParams{Consumer: q.Consumer, EventID: q.EventID, Version: q.Version}
+func (db *operations) BeginAttempt(ctx context.Context, q query.BeginAttemptParams) (int64, error) {
+	row := queries.LockAttemptsParams{
+		Consumer: q.Consumer, EventID: q.EventID, Version: int64(q.Version),
+	}
 	if err := db.LockAttempts(ctx, row); err != nil {
 		return 0, err
 	}
 	return db.Queries.BeginAttempt(ctx, q)
 }
 
-func (s *Store) inTx(ctx context.Context, p inboxstore.InTxParams[*sql.Tx]) error {
+func (s *engine) InTx(ctx context.Context, p inboxstore.InTxParams[any]) error {
 	return s.server.InTx(ctx, p)
 }
 
-func (db *queries) ListDeadMessages(
-	ctx context.Context, q outboxdb.ListDeadMessagesParams,
-) ([]*outboxdb.ListDeadMessagesRow, error) {
-	q.AnyID = toBool(len(q.Ids) == 0)
-	return db.Queries.ListDeadMessages(ctx, q)
-}
-
-func (db *queries) CountDeadMessages(
-	ctx context.Context, q outboxdb.CountDeadMessagesParams,
-) ([]*outboxdb.CountDeadMessagesRow, error) {
-	q.AnyID, q.Count = toBool(len(q.Ids) == 0), q.Most
-	return db.Queries.CountDeadMessages(ctx, q)
+func (db *operations) FindEndOfChunk(
+	ctx context.Context, q query.EndOfChunkParams,
+) (storage.ID, error) {
+	return portable.FindEndOfChunk(ctx, db, q)
 }

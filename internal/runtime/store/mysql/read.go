@@ -6,46 +6,48 @@ import (
 	"math"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/autoinc"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/innodb"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/queries"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/portable"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/reconcilestore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/sqlstore"
 )
 
-// endOfOutbox needs no query, since the watermark limits the relay's position.
-func (s *Store) endOfOutbox(context.Context) (int64, error) { return math.MaxInt64, nil }
+// EndOfOutbox needs no query, since the watermark limits the relay's position.
+func (s *engine) EndOfOutbox(context.Context) (int64, error) { return math.MaxInt64, nil }
 
-// readDurable calls read, and makes sure that a crash cannot undo the rows that it returns.
-func (s *Store) readDurable[R any](
-	ctx context.Context, read func(*queries) ([]R, error),
-) (rows []R, err error) {
-	err = s.server.WithConn(ctx, func(conn *sql.Conn) (err error) {
+func (s *engine) ReadDurable(
+	ctx context.Context, read func(portable.Queries) (found bool, _ error),
+) error {
+	return s.server.WithConn(ctx, func(conn *sql.Conn) error {
 		db := s.queriesOn(conn)
-		if rows, err = read(db); err == nil && len(rows) > 0 && s.flushes.Load() {
-			err = db.FlushLog(ctx)
+		found, err := read(db)
+		if err != nil || !found || !s.flushes.Load() {
+			return err
 		}
-		return err
+		return db.FlushLog(ctx)
 	})
-	return rows, err
 }
 
-// FindOldestDue implements storage.DueFinder. Its dirty read includes events that may yet commit.
-func (s *Store) FindOldestDue(
-	ctx context.Context, _ storage.FindOldestDueParams,
-) (result storage.FindOldestDueResult, err error) {
+// FindOldestDue implements eventstore.DueFinder. Its dirty read includes events that may yet
+// commit.
+func (s *engine) FindOldestDue(
+	ctx context.Context, _ eventstore.FindOldestDueParams,
+) (result eventstore.FindOldestDueResult, err error) {
 	err = s.server.ReadDirty(ctx, func(conn innodb.Querier) error {
 		r, err := s.queriesOn(conn).FindOldestDue(ctx)
-		result.Retry, result.Delayed = fromTime(r.Retry), fromTime(r.DelayedEvent)
+		result.Retry, result.Delayed = r.Retry, r.DelayedEvent
 		return err
 	})
 	return result, s.failed("outbox: find the oldest due events", err)
 }
 
-// Watermark implements storage.Store.
-func (s *Store) Watermark(
-	ctx context.Context, p storage.WatermarkParams,
-) (storage.WatermarkResult, error) {
+// Watermark implements eventstore.Relay.
+func (s *engine) Watermark(
+	ctx context.Context, p eventstore.WatermarkParams,
+) (eventstore.WatermarkResult, error) {
 	if p.State == nil {
 		// The watermark of an empty outbox would otherwise stay at 0, and every read would pass
 		// over the deleted rows that an old snapshot keeps. A failure costs only that time.
@@ -54,10 +56,10 @@ func (s *Store) Watermark(
 	}
 	result, err := autoinc.Source{
 		Highest: func(ctx context.Context, after int64) (int64, error) {
-			return s.onPrimary(ctx, (*queries).HighestSeq, after)
+			return s.onPrimary(ctx, (*operations).HighestSeq, after)
 		},
 		Committed: func(ctx context.Context, after, upTo, limit int64) ([]int64, error) {
-			return s.onPrimary(ctx, (*queries).ListSeqs, seqRange(after, upTo, limit))
+			return s.onPrimary(ctx, (*operations).ListSeqs, seqRange(after, upTo, limit))
 		},
 		Dirty: s.listDirty, DirtyRows: s.listDirtyRows, Late: s.listLate, Now: time.Now,
 	}.Watermark(ctx, p)
@@ -65,26 +67,26 @@ func (s *Store) Watermark(
 }
 
 // onPrimary runs a query that a former primary must not answer.
-func (s *Store) onPrimary[P, R any](
-	ctx context.Context, query func(*queries, context.Context, P) (R, error), params P,
+func (s *engine) onPrimary[P, R any](
+	ctx context.Context, statement func(*operations, context.Context, P) (R, error), params P,
 ) (result R, err error) {
 	err = s.server.WithConn(ctx, func(conn *sql.Conn) (err error) {
-		result, err = query(s.queriesOn(conn), ctx, params)
+		result, err = statement(s.queriesOn(conn), ctx, params)
 		return err
 	})
 	return result, err
 }
 
-func seqRange(after, upTo, limit int64) outboxdb.ListSeqsParams {
-	return outboxdb.ListSeqsParams{After: after, UpTo: upTo, Count: limit}
+func seqRange(after, upTo, limit int64) queries.ListSeqsParams {
+	return queries.ListSeqsParams{After: after, UpTo: upTo, Count: limit}
 }
 
-func (s *Store) listDirtyRows(
+func (s *engine) listDirtyRows(
 	ctx context.Context, after, upTo, limit int64,
 ) (found []autoinc.Row, err error) {
 	err = s.server.ReadDirty(ctx, func(conn innodb.Querier) error {
 		rows, err := s.queriesOn(conn).
-			ListSeqKeys(ctx, outboxdb.ListSeqKeysParams(seqRange(after, upTo, limit)))
+			ListSeqKeys(ctx, seqRange(after, upTo, limit))
 		for _, r := range rows {
 			found = append(found, autoinc.Row{Seq: r.Seq, Key: r.Key})
 		}
@@ -93,7 +95,7 @@ func (s *Store) listDirtyRows(
 	return found, err
 }
 
-func (s *Store) listDirty(
+func (s *engine) listDirty(
 	ctx context.Context, after, upTo, limit int64, seqs []int64,
 ) (inRange, found []int64, err error) {
 	err = s.server.ReadDirty(ctx, func(conn innodb.Querier) (err error) {
@@ -107,8 +109,8 @@ func (s *Store) listDirty(
 	return inRange, found, err
 }
 
-func (s *Store) listLate(ctx context.Context, seqs []int64) (committed, slow []int64, _ error) {
-	rows, err := s.onPrimary(ctx, (*queries).FindLateSeqs, seqs)
+func (s *engine) listLate(ctx context.Context, seqs []int64) (committed, slow []int64, _ error) {
+	rows, err := s.onPrimary(ctx, (*operations).FindLateSeqs, seqs)
 	for _, r := range rows {
 		if r.Reported == 1 {
 			slow = append(slow, r.Seq)
@@ -119,10 +121,18 @@ func (s *Store) listLate(ctx context.Context, seqs []int64) (committed, slow []i
 	return committed, slow, err
 }
 
-func (s *Store) queryPage(ctx context.Context, p reconcilestore.Page) (*sql.Rows, error) {
+func (s *engine) ReconcileRows(
+	ctx context.Context, p reconcilestore.Page,
+) ([]reconcilestore.Row, error) {
 	from := p.After.Since
 	if from == nil {
 		from = p.From.Unix()
 	}
-	return s.pool.QueryContext(ctx, p.Query, from, p.To.Unix()+1, from, p.After.Key, p.Limit)
+
+	rows, err := s.pool.QueryContext(ctx, p.Query, from, p.To.Unix()+1, from, p.After.Key, p.Limit)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	return sqlstore.ScanPage(rows)
 }

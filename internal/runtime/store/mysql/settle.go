@@ -4,23 +4,25 @@ import (
 	"context"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/convert"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/innodb"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/outboxdb"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
-	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/queries"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/portable"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/sqlstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-func deleteEvents(ctx context.Context, db *queries, at []storage.Position) (int, error) {
-	seqs, ids := eventColumns(at)
-	n, err := db.conn.Delete(ctx, "outbox", "seq", seqs, toIDs(ids))
+func (db *operations) RemoveEvents(ctx context.Context, at []storage.Position) (int, error) {
+	seqs, ids := sqlstore.EventColumns(at)
+	n, err := db.conn.Delete(ctx, "outbox", "seq", seqs, convert.IDsToBlobs(ids))
 	return int(n), err
 }
 
-// moveToDead moves many events together where it can, because the statement that merges dead
+// MoveToDead moves many events together where it can, because the statement that merges dead
 // letters is slow, and a relay cannot renew its lease while it settles.
-func moveToDead(
-	ctx context.Context, db *queries, letters []storage.DeadLetterMove,
+func (db *operations) MoveToDead(
+	ctx context.Context, letters []eventstore.DeadLetterMove,
 ) (moved int, _ error) {
 	for some := range slices.Chunk(letters, 100) {
 		isCopied, err := copyIfNew(ctx, db, some)
@@ -28,7 +30,7 @@ func moveToDead(
 			return 0, err
 		}
 
-		move := moveEachToDead
+		move := portable.MoveEachToDead
 		if isCopied {
 			move = deleteCopied
 		}
@@ -41,16 +43,22 @@ func moveToDead(
 	return moved, nil
 }
 
-func deleteCopied(ctx context.Context, db *queries, letters []storage.DeadLetterMove) (int, error) {
-	return deleteEvents(ctx, db,
-		adapter.Map(letters, func(d storage.DeadLetterMove) storage.Position { return d.Position }))
+func deleteCopied(
+	ctx context.Context, db portable.Queries, letters []eventstore.DeadLetterMove,
+) (int, error) {
+	return db.RemoveEvents(ctx,
+		convert.Map(letters, func(d eventstore.DeadLetterMove) storage.Position {
+			return d.Position
+		}))
 }
 
 // copyIfNew copies several events, unless one has the id of another or of a dead letter.
-func copyIfNew(ctx context.Context, db *queries, letters []storage.DeadLetterMove) (bool, error) {
-	var ids []outbox.ID
+func copyIfNew(
+	ctx context.Context, db *operations, letters []eventstore.DeadLetterMove,
+) (bool, error) {
+	var ids []storage.ID
 	for _, d := range letters {
-		if d.Event == (outbox.ID{}) || slices.Contains(ids, d.Event) {
+		if d.Event == (storage.ID{}) || slices.Contains(ids, d.Event) {
 			return false, nil
 		}
 		ids = append(ids, d.Event)
@@ -59,7 +67,7 @@ func copyIfNew(ctx context.Context, db *queries, letters []storage.DeadLetterMov
 		return false, nil
 	}
 
-	dead, err := db.LockDead(ctx, outboxdb.LockDeadParams{Ids: toIDs(ids)})
+	dead, err := db.LockDead(ctx, queries.LockDeadParams{Ids: ids})
 	if err != nil || len(dead) > 0 {
 		return false, err
 	}
@@ -70,9 +78,7 @@ func copyIfNew(ctx context.Context, db *queries, letters []storage.DeadLetterMov
 	return true, err
 }
 
-var lockDelayed = (*queries).LockDelayed
-
-func (db *queries) DeleteDelayed(ctx context.Context, numbers []int64) error {
+func (db *operations) DeleteDelayed(ctx context.Context, numbers []int64) error {
 	_, err := db.conn.Delete(ctx, "outbox_delayed", "number", numbers, nil)
 	return err
 }

@@ -4,18 +4,18 @@ import (
 	"context"
 	"errors"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/outboxdb"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
 )
 
-// compact deletes the rows that enqueues leave behind.
-func (s *Store) compact(ctx context.Context) error {
+// Compact deletes the rows that enqueues leave behind.
+func (s *engine) Compact(ctx context.Context) error {
 	return errors.Join(s.deleteSlowReports(ctx), s.server.PruneKeyLocks(ctx))
 }
 
 // deleteSlowReports deletes the reports of slow inserts whose events have left the outbox.
-func (s *Store) deleteSlowReports(ctx context.Context) error {
-	return s.write(ctx, func(db *queries) error {
+func (s *engine) deleteSlowReports(ctx context.Context) error {
+	return s.write(ctx, func(db *operations) error {
 		reports, err := db.ListSlowInserts(ctx)
 		var done []int64
 		for _, r := range reports {
@@ -32,12 +32,16 @@ func (s *Store) deleteSlowReports(ctx context.Context) error {
 	})
 }
 
-func (db *queries) CountBacklog(ctx context.Context, n int64) ([]*outboxdb.CountBacklogRow, error) {
-	q := outboxdb.CountBacklogParams{Count: n, Count_2: n, Count_3: n}
-	return db.Queries.CountBacklog(ctx, q)
+func (s *engine) PurgeSent(ctx context.Context, p eventstore.PurgeParams) (n int64, err error) {
+	q := query.PurgeSentParams{Before: p.Before, Count: int64(p.Limit)}
+	err = s.write(ctx, func(db *operations) (err error) {
+		n, err = db.PurgeSent(ctx, q)
+		return err
+	})
+	return n, err
 }
 
-func (s *Store) purgeSent(ctx context.Context, p storage.PurgeParams) (int64, error) {
-	return s.change(ctx, (*queries).PurgeSent,
-		outboxdb.PurgeSentParams{Before: toTime(p.Before), Count: toInt(p.Limit)})
+// Listen returns eventstore.ErrUnsupported, so the relay finds other processes' events by polling.
+func (*engine) Listen(context.Context, eventstore.ListenParams) (eventstore.ListenResult, error) {
+	return eventstore.ListenResult{}, eventstore.ErrUnsupported
 }

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 const (
@@ -43,7 +43,7 @@ type Conn struct {
 // Use implements jobstore.DB.Overflow. It calls open unless a pool is open already.
 //
 // A failure that follows a success is probably brief, so Use returns it unchanged. Any other
-// failure wraps storage.ErrUnsupported, because the server may never allow another connection.
+// failure wraps eventstore.ErrUnsupported, because the server may never allow another connection.
 func (c *Conn) Use(ctx context.Context, open func() (Pool, error), read jobstore.Read) error {
 	pool, worked, err := c.acquire(open)
 	if err != nil {
@@ -65,7 +65,7 @@ func (c *Conn) Use(ctx context.Context, open func() (Pool, error), read jobstore
 	}
 	// Callers spend at most a tenth of their time waiting for a connection that never comes.
 	c.retryAt = time.Now().Add(9 * time.Since(began))
-	return fmt.Errorf("%w: %w", storage.ErrUnsupported, err)
+	return fmt.Errorf("%w: %w", eventstore.ErrUnsupported, err)
 }
 
 // acquire returns the open pool, and whether the last use succeeded.
@@ -73,7 +73,8 @@ func (c *Conn) acquire(open func() (Pool, error)) (_ Pool, worked bool, err erro
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.works && time.Now().Before(c.retryAt) {
-		return Pool{}, false, fmt.Errorf("%w: a connection has just failed", storage.ErrUnsupported)
+		return Pool{}, false,
+			fmt.Errorf("%w: a connection has just failed", eventstore.ErrUnsupported)
 	}
 	if c.users == 0 {
 		c.pool, err = open()

@@ -4,24 +4,24 @@ import (
 	"context"
 	"strings"
 
-	"github.com/jackc/pgx/v5/pgtype"
-
-	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/sqlstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// insert adds rows in order, several at a time where possible. It avoids COPY, which PostgreSQL
+// Insert adds rows in order, several at a time where possible. It avoids COPY, which PostgreSQL
 // refuses under row-level security.
-func (s *Store) insert(ctx context.Context, tx transaction, rows []storage.Row) error {
+func (s *engine) Insert(ctx context.Context, tx any, rows []storage.Row) error {
 	if done, err := s.pool.insertTogether(ctx, tx, rows); done {
 		return err
 	}
 
 	db := s.queriesIn(tx)
 	for len(rows) > 0 {
-		n := adapter.Bulk(rows)
-		if err := insertRows(ctx, db, rows[:n], false); err != nil {
+		n := bulk(rows)
+		if err := insertRows(ctx, db, rows[:n]); err != nil {
 			return err
 		}
 		rows = rows[n:]
@@ -29,23 +29,43 @@ func (s *Store) insert(ctx context.Context, tx transaction, rows []storage.Row) 
 	return nil
 }
 
-// insertRows inserts rows with one statement. Only a single row may be delayed. Unless placed is
-// set, the server gives an ordered event its position at the commit.
-func insertRows(ctx context.Context, db *queries, rows []storage.Row, placed bool) error {
-	if len(rows) == 1 {
-		return insertOne(ctx, db, &rows[0], placed)
+// insertRows inserts rows with one statement. Only a single row may be delayed.
+func insertRows(ctx context.Context, db operations, rows []storage.Row) error {
+	switch p := paramsOf(rows, false).(type) {
+	case query.InsertEventParams:
+		return db.InsertEvent(ctx, p)
+	case query.InsertDelayedParams:
+		return db.InsertDelayed(ctx, p)
+	case query.InsertEventWithPolicyParams:
+		return db.InsertEventWithPolicy(ctx, p)
+	default:
+		return db.InsertEvents(ctx, p.(queries.InsertEventsParams))
 	}
-	q := insertColumns(rows)
-	q.Placed = placed
-	return db.InsertEvents(ctx, q)
 }
 
-func insertColumns(rows []storage.Row) (q outboxdb.InsertEventsParams) {
+// eventInsert implements pgxtx.Insert. The stores of one catalogue have equal values.
+type eventInsert struct{ sql *queries.Statements }
+
+// Statement returns what insertRows would send, so that it can share a round trip with others.
+func (e eventInsert) Statement(rows []storage.Row, placed bool) query.Statement {
+	switch p := paramsOf(rows, placed).(type) {
+	case query.InsertEventParams:
+		return e.sql.InsertEvent(p)
+	case query.InsertDelayedParams:
+		return e.sql.InsertDelayed(p)
+	case query.InsertEventWithPolicyParams:
+		return e.sql.InsertEventWithPolicy(p)
+	default:
+		return e.sql.InsertEvents(p.(queries.InsertEventsParams))
+	}
+}
+
+func insertColumns(rows []storage.Row) (q queries.InsertEventsParams) {
 	q.Validated = true
 	for _, row := range rows {
 		q.Validated = q.Validated && isValid(&row)
-		row.Headers = adapter.TimedHeaders(&row)
-		r := insertParams(row)
+		r := row
+		r.Headers = sqlstore.TimedHeaders(&row)
 		if r.Headers == nil {
 			r.Headers = []byte{}
 		}
@@ -54,36 +74,34 @@ func insertColumns(rows []storage.Row) (q outboxdb.InsertEventsParams) {
 		q.Topics, q.Keys = append(q.Topics, r.Topic), append(q.Keys, r.Key)
 		q.Payloads, q.Headers = append(q.Payloads, r.Payload), append(q.Headers, r.Headers)
 		q.ContentTypes = append(q.ContentTypes, r.ContentType)
-		q.Causes = append(q.Causes, toID(row.CausationID))
+		q.Causes = append(q.Causes, row.CausationID)
 		q.Policies = append(q.Policies, row.Policy)
 	}
 	return q
 }
 
-func insertOne(ctx context.Context, db *queries, r *storage.Row, placed bool) error {
-	p := insertParams(*r)
-	p.Validated = isValid(r)
-	p.Placed = placed || !adapter.IsOrdered(r)
-	if !r.Due.Delayed() && !r.IsIDChosen {
-		return db.InsertEvent(ctx, p)
+// paramsOf returns the parameters of the statement that suits rows. Unless placed is set, the
+// server gives an ordered event its position at the commit.
+func paramsOf(rows []storage.Row, placed bool) any {
+	if len(rows) > 1 {
+		q := insertColumns(rows)
+		q.Placed = placed
+		return q
 	}
 
-	at := pgtype.Timestamptz{Time: r.Due.At, Valid: !r.Due.At.IsZero()}
-	if r.Due.Delayed() && !r.Due.Holds {
-		return db.InsertDelayed(ctx, outboxdb.InsertDelayedParams{
-			Shard: p.Shard, ID: p.ID, Type: p.Type, Version: p.Version, Topic: p.Topic, Key: p.Key,
-			Payload: p.Payload, ContentType: p.ContentType, Headers: adapter.TimedHeaders(r),
-			CausationID: p.CausationID, Policy: p.Policy,
-			DueAt: at, DelayUs: r.Due.After.Microseconds(),
-		})
+	r := &rows[0]
+	p := sqlstore.InsertParams(*r)
+	p.Validated = isValid(r)
+	p.Placed = placed || !eventstore.IsOrdered(r)
+	p.Headers = sqlstore.TimedHeaders(r)
+	switch {
+	case !r.Due.Delayed() && !r.IsIDChosen:
+		return p
+	case r.Due.Delayed() && !r.Due.Holds:
+		return sqlstore.DelayedParams(p, r.Due)
+	default:
+		return sqlstore.PolicyParams(p, r.Due)
 	}
-	return db.InsertEventWithPolicy(ctx, outboxdb.InsertEventWithPolicyParams{
-		Shard: p.Shard, ID: p.ID, Type: p.Type, Version: p.Version, Topic: p.Topic, Key: p.Key,
-		Payload: p.Payload, ContentType: p.ContentType, Headers: adapter.TimedHeaders(r),
-		CausationID: p.CausationID, Policy: p.Policy,
-		DueAt: at, DelayUs: r.Due.After.Microseconds(),
-		Validated: p.Validated, Placed: p.Placed,
-	})
 }
 
 // isValid reports whether an encoded row meets the table's rules, so that the server need not check
@@ -93,4 +111,21 @@ func isValid(r *storage.Row) bool {
 	startsWithLetter := strings.IndexAny(r.Type, letters) == 0
 	isName := startsWithLetter && strings.Trim(r.Type, letters+"0123456789_.") == ""
 	return isName && len(r.Type) <= 100 && r.Version > 0 && r.Topic != ""
+}
+
+// bulk returns how many of the first rows, at least one, PostgreSQL inserts with one statement.
+func bulk(rows []storage.Row) int {
+	const mostRows, mostBytes = 5000, 4 << 20
+	size := 0
+	for n, r := range rows {
+		size += len(r.Payload) + len(r.Headers)
+		if r.Due.Delayed() || n == mostRows || size > mostBytes {
+			return max(n, 1)
+		}
+	}
+	return len(rows)
+}
+
+func (s *engine) ListOwn(ctx context.Context, tx any, newest int64) ([]eventstore.Item, error) {
+	return s.ListVisible(ctx, s.In(tx), newest)
 }

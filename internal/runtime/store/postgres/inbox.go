@@ -5,118 +5,119 @@ import (
 	"context"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/sqlstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// claimEvent tries the common case first: an event that the consumer has not handled yet.
-func (s *Store) claimEvent(
-	ctx context.Context, db *queries, p inboxstore.ClaimParams,
-) (inboxstore.Claim, error) {
+// ClaimEvent tries the common case first: an event that the consumer has not handled yet.
+func (s *engine) ClaimEvent(
+	ctx context.Context, tx any, p consumerstore.ClaimParams,
+) (consumerstore.Claim, error) {
+	db := s.queriesIn(tx)
 	if err := s.checkRegularly(ctx, db); err != nil {
 		return 0, err
 	}
 	n, err := db.ClaimFresh(ctx, s.freshClaim(p))
 	if err != nil || n == 1 {
-		return inboxstore.ClaimFresh, err
+		return consumerstore.ClaimFresh, err
 	}
-	c, err := db.ClaimEvent(ctx, outboxdb.ClaimEventParams{
-		Consumer: p.Consumer, EventID: toID(p.Event), Service: s.settings.Service,
+	c, err := db.ClaimEvent(ctx, query.ClaimEventParams{
+		Consumer: p.Consumer, EventID: p.Event, Service: s.Settings.Service,
 	})
-	switch err := cmp.Or(err, adapter.CheckOwner(c.Service, s.settings.Service)); {
+	switch err := cmp.Or(err, eventstore.CheckOwner(c.Service, s.Settings.Service)); {
 	case err != nil:
 		return 0, err
 	case !c.Locked:
-		return inboxstore.ClaimInFlight, nil
+		return consumerstore.ClaimInFlight, nil
 	case c.Fresh:
-		return inboxstore.ClaimFresh, nil
+		return consumerstore.ClaimFresh, nil
 	}
-	return inboxstore.ClaimDuplicate, nil
+	return consumerstore.ClaimDuplicate, nil
 }
 
-func (s *Store) freshClaim(p inboxstore.ClaimParams) outboxdb.ClaimFreshParams {
-	return outboxdb.ClaimFreshParams{
-		Consumer: p.Consumer, EventID: toID(p.Event), Service: s.settings.Service,
+func (s *engine) freshClaim(p consumerstore.ClaimParams) queries.ClaimFreshParams {
+	return queries.ClaimFreshParams{
+		Consumer: p.Consumer, EventID: p.Event, Service: s.Settings.Service,
 	}
 }
 
-func (s *Store) claimUnheld(
-	ctx context.Context, db *queries, p inboxstore.ClaimParams,
+func (s *engine) ClaimUnheld(
+	ctx context.Context, tx any, p consumerstore.ClaimParams,
 ) (bool, error) {
+	db := s.queriesIn(tx)
 	if err := s.checkRegularly(ctx, db); err != nil {
 		return false, err
 	}
-	n, err := db.ClaimUnheld(ctx, outboxdb.ClaimUnheldParams{
-		Consumer: p.Consumer, EventID: toID(p.Event), Hold: toID(p.Hold),
-		Service: s.settings.Service,
+	n, err := db.ClaimUnheld(ctx, query.ClaimUnheldParams{
+		Consumer: p.Consumer, EventID: p.Event, Hold: p.Hold,
+		Service: s.Settings.Service,
 	})
 	return n == 1, err
 }
 
-func (s *Store) claimStored(
-	ctx context.Context, tx transaction, p inboxstore.ClaimParams,
+func (s *engine) ClaimStored(
+	ctx context.Context, tx any, p consumerstore.ClaimParams,
 ) (*inboxstore.DeadMessage, error) {
 	return s.pool.claimStored(ctx, tx, p)
 }
 
-// ClaimSet implements inbox.Store.
-func (s Inbox[Tx]) ClaimSet(
-	ctx context.Context, tx Tx, p inboxstore.ClaimSetParams,
-) (result inboxstore.ClaimSetResult, err error) {
+func (s *engine) ClaimSet(
+	ctx context.Context, tx any, p consumerstore.ClaimSetParams,
+) (result consumerstore.ClaimSetResult, err error) {
 	db := s.queriesIn(tx)
 	if err := s.checkRegularly(ctx, db); err != nil {
 		return result, err
 	}
-	q := outboxdb.ClaimSetParams{Consumer: p.Consumer, Service: s.settings.Service}
+	q := queries.ClaimSetParams{Consumer: p.Consumer, Service: s.Settings.Service}
 	for _, e := range p.Events {
 		q.EventIds, q.Holds = append(q.EventIds, e.Event.String()), append(q.Holds, e.Hold.String())
 	}
 	rows, err := db.ClaimSet(ctx, q)
-	result.Claims = make(map[outbox.ID]inboxstore.Claim, len(rows))
-	var duplicates []outbox.ID
+	result.Claims = make(map[storage.ID]consumerstore.Claim, len(rows))
+	var duplicates []storage.ID
 	for _, r := range rows {
-		id := fromID(r.ID)
-		result.Claims[id] = inboxstore.ClaimFresh
+		id := r.ID
+		result.Claims[id] = consumerstore.ClaimFresh
 		if !r.Fresh {
-			result.Claims[id], duplicates = inboxstore.ClaimDuplicate, append(duplicates, id)
+			result.Claims[id], duplicates = consumerstore.ClaimDuplicate, append(duplicates, id)
 		}
 	}
 	if err != nil || len(duplicates) == 0 {
 		return result, s.failed("inbox: claim", err)
 	}
-	n, err := db.RedispatchSet(ctx, toIDs(duplicates))
+	n, err := db.RedispatchSet(ctx, duplicates)
 	result.Due = int(n)
 	return result, s.failed("inbox: redispatch", err)
 }
 
-// BeginBatch implements inbox.Store.
-func (s Inbox[Tx]) BeginBatch(
-	ctx context.Context, tx Tx, p inboxstore.BeginBatchParams,
-) (result inboxstore.BeginBatchResult, err error) {
+func (s *engine) BeginBatch(
+	ctx context.Context, tx any, p consumerstore.BeginBatchParams,
+) (result consumerstore.BeginBatchResult, err error) {
 	if err := s.checkRegularly(ctx, s.queriesIn(tx)); err != nil {
 		return result, err
 	}
 	return s.pool.beginBatch(ctx, tx, p)
 }
 
-// endOfChunk returns the chunk's last id, or the zero ID if fewer rows remain.
-func endOfChunk(db *queries, ctx context.Context, q outboxdb.EndOfChunkParams) (outbox.ID, error) {
+func (db operations) FindEndOfChunk(
+	ctx context.Context, q query.EndOfChunkParams,
+) (storage.ID, error) {
 	found, err := db.EndOfChunk(ctx, q)
-	return fromID(cmp.Or(found...)), err
+	return cmp.Or(found...), err
 }
 
-// forget reads consecutive pages if it may, since records of the same age are stored together.
-func (s *Store) forget(
-	ctx context.Context, p inboxstore.ForgetParams,
-) (result inboxstore.ForgetResult, err error) {
-	if !p.AnyOrder {
-		return s.forgetInOrder(ctx, p)
-	}
-	first, end, next := adapter.Pages(p.After, p.Limit)
+// ForgetInAnyOrder reads consecutive pages, since records of the same age are stored together.
+func (s *engine) ForgetInAnyOrder(
+	ctx context.Context, p consumerstore.ForgetParams,
+) (result consumerstore.ForgetResult, err error) {
+	first, end, next := pageRange(p.After, p.Limit)
 	// The horizon includes the records that may expire before the deletion.
-	rows, err := s.db.SurveyInboxPages(ctx, outboxdb.SurveyInboxPagesParams{
+	rows, err := s.db.SurveyInboxPages(ctx, queries.SurveyInboxPagesParams{
 		Consumer: p.Consumer, FirstRow: first, EndRow: end,
 		RetentionUs: (p.Retention - time.Minute).Microseconds(),
 	})
@@ -126,25 +127,27 @@ func (s *Store) forget(
 	found := rows[0]
 	result.Examined = int(found.Events)
 	if found.More {
-		result.Next, result.Random = next, adapter.RandomPage(found.Pages)
+		result.Next, result.Random = next, randomPage(found.Pages)
 	}
 	if found.Expired == 0 {
 		return result, nil
 	}
-	if err := adapter.UnlessDenied(s.db.AdvanceHorizon(ctx,
-		outboxdb.AdvanceHorizonParams{Consumer: p.Consumer, HandledAt: found.Newest})); err != nil {
+	if err := sqlstore.UnlessDenied(s.db.AdvanceHorizon(ctx,
+		query.AdvanceHorizonParams{Consumer: p.Consumer, HandledAt: found.Newest})); err != nil {
 		return result, err
 	}
-	n, err := s.db.ForgetInboxPages(ctx, outboxdb.ForgetInboxPagesParams{
+	n, err := s.db.ForgetInboxPages(ctx, queries.ForgetInboxPagesParams{
 		Consumer: p.Consumer, FirstRow: first, EndRow: end, Newest: found.Newest,
-		RetentionUs: p.Retention.Microseconds(), Service: s.settings.Service,
+		RetentionUs: p.Retention.Microseconds(), Service: s.Settings.Service,
 	})
 	result.Forgotten = int(n)
 	return result, err
 }
 
-var discardDeadMessages = (*queries).DiscardDeadMessages
-
-func (s *Store) checkRegularly(ctx context.Context, db *queries) error {
+func (s *engine) checkRegularly(ctx context.Context, db operations) error {
 	return s.checked.Do(func() error { return s.checkMigrated(ctx, db) })
+}
+
+func (s *engine) InTx(ctx context.Context, p inboxstore.InTxParams[any]) error {
+	return s.pool.inTx(ctx, p)
 }

@@ -3,48 +3,79 @@ package postgres
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/convert"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgcatalog"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
 )
 
-// These operations take one statement each.
-var (
-	findEvents = (*queries).FindEvents
-	replayDead = (*queries).ReplayDead
-	editDead   = (*queries).EditDead
-)
-
-type replayDeadParams = outboxdb.ReplayDeadParams
-
-func nextAttempt(r *outboxdb.FindEventsRow) time.Time {
-	if !r.Waits {
-		return time.Time{}
+func (db operations) FindEvents(
+	ctx context.Context, q query.FindEventsParams,
+) ([]*query.FindEventsRow, error) {
+	rows, err := db.Queries.FindEvents(ctx, q)
+	for _, r := range rows {
+		if !r.Waits {
+			r.NextAt = time.Time{}
+		}
 	}
-	return r.NextAt
+	return rows, err
 }
 
-func (s *Store) diagnose(ctx context.Context) ([]string, error) {
-	return s.search.Diagnose(ctx, toInt(s.settings.Shards))
+func (db operations) ReplayLetters(
+	ctx context.Context, q query.ReplayBlockingParams,
+) (int64, error) {
+	ids, err := db.ReplayDead(ctx, q)
+	return int64(len(ids)), err
 }
 
-// MissingIndexes describes each index of schema.sql that does not exist.
-func (s *Store) MissingIndexes(ctx context.Context) ([]string, error) {
-	return adapter.MissingIndexes(ctx, s, s.settings.Tables.Indexes)
+// literalText has the escapes of LIKE.
+var literalText = strings.NewReplacer(`\`, `\\`, `%`, `\%`, `_`, `\_`)
+
+func (*engine) Pattern(parts []string) string {
+	return "%" + strings.Join(convert.Map(parts, literalText.Replace), "%") + "%"
 }
 
-// protect takes the tables away from the roles of a public API.
-func (s *Store) protect(ctx context.Context) error { return adapter.Protect(ctx, s) }
+func (s *engine) Diagnose(ctx context.Context) ([]string, error) {
+	return s.search.Diagnose(ctx, s.Settings.Shards)
+}
+
+// MissingIndexes describes each index of schema.sql that does not exist, or that a
+// failed CREATE INDEX CONCURRENTLY has left invalid.
+func (s *engine) MissingIndexes(ctx context.Context) (all []string, _ error) {
+	// The index of a partitioned table is marked invalid while any partition lacks it. That is
+	// intended, because the migration must not keep a relay waiting while it builds those.
+	const statement = `SELECT coalesce((SELECT (i.indisvalid OR c.relkind = 'I')::text
+		FROM pg_catalog.pg_index i JOIN pg_catalog.pg_class c ON c.oid = i.indexrelid
+		WHERE i.indexrelid = to_regclass($1::text)), '')`
+	for _, name := range s.Settings.Tables.Indexes {
+		switch isValid, err := s.QuerySchema(ctx, statement, name); {
+		case err != nil:
+			return nil, err
+		case isValid == "":
+			all = append(all, "the index "+name+" is missing: create it as in schema.sql")
+		case isValid == "false":
+			all = append(all, "the index "+name+" is invalid: repair it with REINDEX CONCURRENTLY")
+		}
+	}
+	return all, nil
+}
+
+// Protect returns an error that wraps eventstore.ErrUnusable, and gives the remedy, if the store's
+// role may not change the tables' rights.
+func (s *engine) Protect(ctx context.Context) error { return pgcatalog.Protect(ctx, s) }
 
 // SchemaTables lists the tables and views of schema.sql, for the runtime's checks.
-func (s *Store) SchemaTables() []string { return slices.Clone(s.settings.Tables.Names) }
+func (s *engine) SchemaTables() []string { return slices.Clone(s.Settings.Tables.Names) }
 
 // SchemaFunctions lists the functions of schema.sql, for the runtime's checks.
-func (s *Store) SchemaFunctions() []string { return slices.Clone(s.settings.Tables.Functions) }
+func (s *engine) SchemaFunctions() []string { return slices.Clone(s.Settings.Tables.Functions) }
 
 // QuerySchema runs a statement of the runtime's checks of sequences and grants.
-func (s *Store) QuerySchema(ctx context.Context, query string, args ...any) (text string, _ error) {
-	err := planned{s.pool, ""}.QueryRow(ctx, query, args...).Scan(&text)
+func (s *engine) QuerySchema(
+	ctx context.Context, statement string, args ...any,
+) (text string, _ error) {
+	err := planned{s.pool, ""}.QueryRow(ctx, statement, args...).Scan(&text)
 	return text, err
 }

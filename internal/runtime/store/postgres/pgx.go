@@ -6,76 +6,76 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/overflow"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgsql"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgxtx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/tables"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/sqlstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// pgxPool implements pool and driver for pgx.
+// pgxPool implements pool for pgx.
 type pgxPool struct {
 	*pgxpool.Pool
-	s            *Store
+	s            *engine
 	transactions func() *pgxtx.Pool
 	handlers     *pgxtx.Pool
-	inbox        pgxtx.Inbox
-	keys         pgxtx.Keys
 }
 
 // NewPgx returns the store of a catalogue in the database of pool. Consumers is the number of the
-// catalogue's consumers.
-func NewPgx(c *Catalogue, pool *pgxpool.Pool, consumers int) *Outbox[pgx.Tx] {
+// catalogue's consumers, and generated is as in sqlstore.New.
+func NewPgx(c Catalogue, pool *pgxpool.Pool, consumers int, generated any) *sqlstore.Store {
 	p := &pgxPool{Pool: pool}
-	s := p.newStore(c)
-	adapter.Describe(&s.doorbell, engineName, pool, c.settings.Service)
-	pgxtx.SetBarrier(&s.doorbell, pool)
-	s.planQueries()
-
+	p.s = newEngine(c, p)
 	p.transactions = sync.OnceValue(func() *pgxtx.Pool { return pgxtx.New(pool, 0) })
-	if c.settings.HasHandlers() {
-		p.handlers = pgxtx.New(pool, c.settings.CountOwners(consumers))
+	if c.HasHandlers() {
+		p.handlers = pgxtx.New(pool, c.Settings.CountOwners(consumers))
 	}
-	if c.settings.HasConsumers {
-		p.inbox = inboxStatements(c)
-	}
-	if c.sql.Has(tables.Idempotency) {
-		p.keys = keyStatements(c)
-	}
-	return s
+
+	instance := c.NewInstance(pool)
+	pgxtx.SetBarrier(instance, pool)
+	return sqlstore.New(c.Catalogue, instance, p.s, generated)
 }
 
-// DetachedPgx returns a store without a pool, for the enqueue methods of a handler's transaction.
-func DetachedPgx(c *Catalogue) *Outbox[pgx.Tx] { return new(pgxPool).newStore(c) }
-
-func (p *pgxPool) newStore(c *Catalogue) *Outbox[pgx.Tx] {
-	p.s = &Store{catalogue: c, pool: p}
-	return &Outbox[pgx.Tx]{Store: p.s, driver: p}
+// DetachedPgx returns a store without a pool, which works only in its callers' transactions.
+func DetachedPgx(c Catalogue, generated any) *sqlstore.Store {
+	p := new(pgxPool)
+	p.s = newEngine(c, p)
+	return sqlstore.New(c.Catalogue, eventstore.NewInstance(), p.s, generated)
 }
 
-func (p *pgxPool) direct() outboxdb.DBTX   { return p.Pool }
+func (p *pgxPool) direct() queries.Conn    { return p.Pool }
 func (p *pgxPool) countConnections() int64 { return p.Stat().NewConnsCount() }
 func (p *pgxPool) reset()                  { p.Reset() }
-func (p *pgxPool) isBusy() bool            { return p.handlers.Busy() }
-
-func (*pgxPool) asTx(untyped any) (transaction, error) {
-	if _, ok := untyped.(pgx.Tx); !ok {
-		return nil, fmt.Errorf("%T is not a pgx.Tx", untyped)
+func (p *pgxPool) slots() *handlertx.Slots {
+	if p.handlers == nil {
+		return nil
 	}
-	return untyped, nil
+	return p.handlers.Slots()
 }
 
-func (*pgxPool) connOf(tx transaction) outboxdb.DBTX { return tx.(pgx.Tx) }
+func (*pgxPool) checkType(tx any) error {
+	if _, ok := tx.(pgx.Tx); !ok {
+		return fmt.Errorf("%T is not a pgx.Tx", tx)
+	}
+	return nil
+}
+
+func (*pgxPool) connOf(tx any) queries.Conn { return tx.(pgx.Tx) }
 
 // connect takes a connection out of the pool.
 func (p *pgxPool) connect(ctx context.Context, l *listener) error {
@@ -88,43 +88,46 @@ func (p *pgxPool) connect(ctx context.Context, l *listener) error {
 }
 
 func (p *pgxPool) transactAt(
-	ctx context.Context, level sql.IsolationLevel, f func(pgx.Tx) error,
+	ctx context.Context, level sql.IsolationLevel, f func(tx any) error,
 ) error {
-	return p.transactions().TransactAt(ctx, level, f)
+	return p.transactions().TransactAt(ctx, level, func(tx pgx.Tx) error { return f(tx) })
 }
 
-func (*pgxPool) control(ctx context.Context, tx pgx.Tx, statement string) error {
-	return pgxtx.Control(ctx, tx, statement)
+func (*pgxPool) control(ctx context.Context, tx any, statement string) error {
+	return pgxtx.Control(ctx, tx.(pgx.Tx), statement)
 }
 
-func (*pgxPool) levelOf(ctx context.Context, tx pgx.Tx) (string, error) {
-	return pgxtx.LevelOf(ctx, tx)
+func (*pgxPool) levelOf(ctx context.Context, tx any) (string, error) {
+	return pgxtx.LevelOf(ctx, tx.(pgx.Tx))
 }
 
-func (p *pgxPool) inTx(ctx context.Context, params inboxstore.InTxParams[pgx.Tx]) error {
+func (p *pgxPool) inTx(ctx context.Context, params inboxstore.InTxParams[any]) error {
 	return p.handlers.InTx(ctx, params)
 }
 
-func (p *pgxPool) claimKey(ctx context.Context, params keystore.ClaimParams[pgx.Tx]) error {
-	return p.handlers.ClaimKey(ctx, params, p.keys)
+func (p *pgxPool) claimKey(ctx context.Context, params keystore.ClaimParams) error {
+	return p.handlers.ClaimKey(ctx, params, p.s.sql)
 }
 
 func (p *pgxPool) beginBatch(
-	ctx context.Context, tx transaction, params inboxstore.BeginBatchParams,
-) (inboxstore.BeginBatchResult, error) {
-	return p.handlers.BeginBatch(ctx, tx.(pgx.Tx), params, p.inbox)
+	ctx context.Context, tx any, params consumerstore.BeginBatchParams,
+) (consumerstore.BeginBatchResult, error) {
+	return p.handlers.BeginBatch(ctx, tx.(pgx.Tx), params, p.s.sql, p.s.Settings.Service)
 }
 
 func (p *pgxPool) claimStored(
-	ctx context.Context, tx transaction, claim inboxstore.ClaimParams,
+	ctx context.Context, tx any, claim consumerstore.ClaimParams,
 ) (*inboxstore.DeadMessage, error) {
 	if err := p.s.checkRegularly(ctx, p.s.queriesIn(tx)); err != nil {
 		return nil, err
 	}
 
 	var batch pgx.Batch
-	batch.Queue(p.inbox.ClaimFresh, claim.Consumer, toID(claim.Event), p.s.settings.Service)
-	batch.Queue(p.s.sql.ReadMessageState, claim.Stored)
+	for _, s := range []query.Statement{
+		p.s.sql.ClaimFresh(p.s.freshClaim(claim)), p.s.sql.ReadMessageState(claim.Stored),
+	} {
+		batch.Queue(s.Text, s.Args...)
+	}
 	results := tx.(pgx.Tx).SendBatch(ctx, &batch)
 
 	tag, claimErr := results.Exec()
@@ -142,20 +145,20 @@ func (p *pgxPool) claimStored(
 func (p *pgxPool) transactJobs(
 	ctx context.Context, idle time.Duration, f func(jobstore.Statements) error,
 ) error {
-	begin := adapter.LimitIdle("BEGIN ISOLATION LEVEL READ COMMITTED;\n"+outboxdb.PlanRead, idle)
+	begin := pgsql.LimitIdle("BEGIN ISOLATION LEVEL READ COMMITTED;\n"+queries.PlanRead, idle)
 	return pgx.BeginTxFunc(ctx, p.Pool, pgx.TxOptions{BeginQuery: begin},
 		func(tx pgx.Tx) error { return f(p.s.jobsIn(tx)) })
 }
 
 func (p *pgxPool) reserveForJobs(ctx context.Context) (jobstore.Reserved, error) {
 	extra, err := pgxtx.ExtraPool(context.WithoutCancel(ctx), p.Pool, 1)
-	q := p.s.jobsIn(planned{extra, outboxdb.PlanRead})
+	q := p.s.jobsIn(planned{extra, queries.PlanRead})
 	run := func(_ context.Context, f func(jobstore.Statements) error) error { return f(q) }
 	return jobstore.Reserved{Run: run, Close: extra.Close}, err
 }
 
 func (p *pgxPool) runJob(ctx context.Context, h jobstore.Handler) error {
-	return p.handlers.RunJob(ctx, h, p.s.sql.CompleteJob,
+	return p.handlers.RunJob(ctx, h, p.s.sql,
 		func(tx pgx.Tx) jobstore.Statements { return p.s.jobsIn(tx) })
 }
 
@@ -169,9 +172,39 @@ func (p *pgxPool) hasSpare() bool {
 
 func (p *pgxPool) openOverflow() (overflow.Pool, error) {
 	if p.Pool == nil {
-		return overflow.Pool{}, storage.ErrUnsupported
+		return overflow.Pool{}, eventstore.ErrUnsupported
 	}
 	extra, err := pgxtx.ExtraPool(context.Background(), p.Pool, 0)
-	q := p.s.jobsIn(planned{extra, outboxdb.PlanRead})
+	q := p.s.jobsIn(planned{extra, queries.PlanRead})
 	return overflow.Pool{Statements: q, Close: extra.Close}, err
+}
+
+func (p *pgxPool) insertTogether(
+	ctx context.Context, untyped any, rows []storage.Row,
+) (done bool, err error) {
+	tx, insert := untyped.(pgx.Tx), eventInsert{p.s.sql}
+	if pgxtx.Defer(tx, insert, rows) {
+		return true, nil
+	}
+	if !slices.ContainsFunc(rows, func(r storage.Row) bool { return r.Due.Delayed() }) {
+		return false, nil
+	}
+
+	batch := &pgx.Batch{} // each delayed event needs a statement
+	for i := range rows {
+		statement := insert.Statement(rows[i:i+1], false)
+		batch.Queue(statement.Text, statement.Args...)
+	}
+	return true, tx.SendBatch(ctx, batch).Close()
+}
+
+// QueueEvents adds the inserts of encoded events to batch, and wakes the relay.
+func QueueEvents(
+	ctx context.Context, c Catalogue, s *sqlstore.Store, batch *pgx.Batch, rows []storage.Row,
+) {
+	for i := range rows {
+		statement := eventInsert{c.sql}.Statement(rows[i:i+1], false)
+		pgxtx.Queue(ctx, batch, statement.Text, statement.Args)
+	}
+	s.Enqueued(nil, rows)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
 )
 
 // sender runs a batch in one transaction.
@@ -16,7 +16,7 @@ type sender interface {
 	SendBatch(context.Context, *pgx.Batch) pgx.BatchResults
 }
 
-// planned sends the settings outboxdb.PlanRead or outboxdb.PlanWrite before each statement, so that
+// planned sends the settings queries.PlanRead or queries.PlanWrite before each statement, so that
 // its plan is good even if the server's statistics are out of date. Both are sent in one
 // transaction and one round trip.
 type planned struct {
@@ -24,14 +24,14 @@ type planned struct {
 	queryPlan string // the settings for Query
 }
 
-// Exec implements outboxdb.DBTX.
+// Exec implements queries.Conn.
 func (p planned) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
-	results := p.send(ctx, outboxdb.PlanWrite, sql, args)
+	results := p.send(ctx, queries.PlanWrite, sql, args)
 	tag, err := results.Exec()
 	return tag, cmp.Or(err, results.Close())
 }
 
-// QueryRow implements outboxdb.DBTX. Its statements need no planner settings.
+// QueryRow implements queries.Conn. Its statements need no planner settings.
 func (p planned) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	return plannedRow{p.send(ctx, "", sql, args)}
 }
@@ -52,7 +52,7 @@ func (r plannedRow) Scan(dest ...any) error {
 // conflict with each other and with the service's transactions.
 const readCommitted = "SET transaction_isolation = 'read committed'"
 
-// Query implements outboxdb.DBTX.
+// Query implements queries.Conn.
 func (p planned) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
 	results := p.send(ctx, p.queryPlan, sql, args)
 	rows, err := results.Query()

@@ -6,19 +6,19 @@ import (
 	"slices"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
-	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/convert"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/xid"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/reconcilestore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/sqlstore"
 )
 
-// Read implements storage.Store.
-func (s *Store) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
+// Read implements eventstore.Relay.
+func (s *engine) Read(ctx context.Context, p eventstore.ReadParams) (eventstore.ReadResult, error) {
 	shards, afters, limits := readColumns(p.Shards)
-	q := outboxdb.ReadShardsParams{
+	q := queries.ReadShardsParams{
 		Shards: shards, Afters: afters, Limits: limits,
 		Known: p.Known, MaxBytes: int64(p.MaxBytes),
 	}
@@ -26,83 +26,85 @@ func (s *Store) Read(ctx context.Context, p storage.ReadParams) (storage.ReadRes
 	return result, s.failed("outbox: read", err)
 }
 
-func (s *Store) readShards(
-	ctx context.Context, q outboxdb.ReadShardsParams, status *storage.StatusParams,
-	buffer []storage.Item,
-) (storage.ReadResult, error) {
+func (s *engine) readShards(
+	ctx context.Context, q queries.ReadShardsParams, status *eventstore.StatusParams,
+	buffer []eventstore.Item,
+) (eventstore.ReadResult, error) {
 	if status == nil {
 		rows, err := s.db.ReadShards(ctx, q)
-		return storage.ReadResult{Items: s.appendItems(buffer, rows)}, err
+		return eventstore.ReadResult{Items: s.appendItems(buffer, rows)}, err
 	}
-	rows, err := s.db.ReadShardsWithStatus(ctx, outboxdb.ReadShardsWithStatusParams{
+	rows, err := s.db.ReadShardsWithStatus(ctx, queries.ReadShardsWithStatusParams{
 		Shards: q.Shards, Afters: q.Afters, Limits: q.Limits, Known: q.Known, MaxBytes: q.MaxBytes,
-		Relay: toID(status.Check.Relay), Mark: xid.WantsMark(status.Watermark, time.Now()),
-		RetriesSince: toTime(status.RetriesSince), DelayedSince: toTime(status.DelayedSince),
+		Relay: status.Check.Relay, Mark: xid.WantsMark(status.Watermark, time.Now()),
+		RetriesSince: status.RetriesSince, DelayedSince: status.DelayedSince,
 	})
 	if err != nil {
-		return storage.ReadResult{}, err
+		return eventstore.ReadResult{}, err
 	}
-	return adapter.SplitStatus(s.appendItems(buffer, rows), s.pool.countConnections())
+	return splitStatus(s.appendItems(buffer, rows), s.pool.countConnections())
 }
 
-func (s *Store) appendItems[R eventRows](items []storage.Item, rows []*R) []storage.Item {
+func (s *engine) appendItems(
+	items []eventstore.Item, rows []*queries.ReadShardsRow,
+) []eventstore.Item {
 	items = slices.Grow(items, len(rows))
 	for _, row := range rows {
-		items = append(items, s.itemOf(row))
+		items = append(items, s.ItemOf(row))
 	}
 	return items
 }
 
-// ReadDue implements storage.Store.
-func (s *Store) ReadDue(
-	ctx context.Context, p storage.ReadDueParams,
-) (storage.ReadDueResult, error) {
+// ReadDue implements eventstore.Relay.
+func (s *engine) ReadDue(
+	ctx context.Context, p eventstore.ReadDueParams,
+) (eventstore.ReadDueResult, error) {
 	shards, afters, limits := readColumns(p.Shards)
-	rows, err := s.db.ReadDue(ctx, outboxdb.ReadDueParams{
-		Shards: shards, Afters: afters, Limits: limits, Known: p.Known, Since: toTime(p.Since),
+	rows, err := s.db.ReadDue(ctx, query.ReadDueParams{
+		Shards: shards, Afters: afters, Limits: limits, Known: p.Known, Since: p.Since,
 		MaxBytes: int64(p.MaxBytes),
 	})
-	return storage.ReadDueResult{Items: s.itemsOf(rows)},
+	return eventstore.ReadDueResult{Items: s.ItemsOf(rows)},
 		s.failed("outbox: read due events", err)
 }
 
-// FindOldestDue implements storage.DueFinder.
-func (s *Store) FindOldestDue(
-	ctx context.Context, _ storage.FindOldestDueParams,
-) (storage.FindOldestDueResult, error) {
+// FindOldestDue implements eventstore.DueFinder.
+func (s *engine) FindOldestDue(
+	ctx context.Context, _ eventstore.FindOldestDueParams,
+) (eventstore.FindOldestDueResult, error) {
 	rows, err := s.db.FindOldestDue(ctx)
 	if err != nil {
-		return storage.FindOldestDueResult{}, s.failed("outbox: find the oldest due events", err)
+		return eventstore.FindOldestDueResult{}, s.failed("outbox: find the oldest due events", err)
 	}
-	return storage.FindOldestDueResult{Retry: rows[0].Retry, Delayed: rows[0].DelayedEvent}, nil
+	return eventstore.FindOldestDueResult{Retry: rows[0].Retry, Delayed: rows[0].DelayedEvent}, nil
 }
 
-// ReadKeys implements storage.Store.
-func (s *Store) ReadKeys(
-	ctx context.Context, p storage.ReadKeysParams,
-) (storage.ReadKeysResult, error) {
-	q := outboxdb.ReadKeysParams{MaxBytes: int64(p.MaxBytes)}
+// ReadKeys implements eventstore.Relay.
+func (s *engine) ReadKeys(
+	ctx context.Context, p eventstore.ReadKeysParams,
+) (eventstore.ReadKeysResult, error) {
+	q := query.ReadKeysParams{MaxBytes: int64(p.MaxBytes)}
 	for _, k := range p.Keys {
 		q.Shards = append(q.Shards, k.Shard)
 		q.Keys = append(q.Keys, k.Key)
 		q.Froms = append(q.Froms, k.From)
 		q.Tos = append(q.Tos, k.To)
-		q.Limits = append(q.Limits, toInt(k.Limit))
+		q.Limits = append(q.Limits, convert.IntToInt32(k.Limit))
 	}
 	rows, err := s.db.ReadKeys(ctx, q)
-	return storage.ReadKeysResult{Items: s.itemsOf(rows)},
+	return eventstore.ReadKeysResult{Items: s.ItemsOf(rows)},
 		s.failed("outbox: read keys", err)
 }
 
-// Watermark implements storage.Store.
-func (s *Store) Watermark(
-	ctx context.Context, p storage.WatermarkParams,
-) (storage.WatermarkResult, error) {
+// Watermark implements eventstore.Relay.
+func (s *engine) Watermark(
+	ctx context.Context, p eventstore.WatermarkParams,
+) (eventstore.WatermarkResult, error) {
 	return xid.Watermark(ctx, transactions{s}, p)
 }
 
 // transactions implements xid.Source.
-type transactions struct{ s *Store }
+type transactions struct{ s *engine }
 
 // Mark returns the last assigned seq, and a transaction id taken afterwards.
 func (t transactions) Mark(ctx context.Context) (xid.Mark, error) {
@@ -123,16 +125,23 @@ func (t transactions) Snapshot(ctx context.Context) (xid.Snapshot, error) {
 	return snapshot, nil
 }
 
-func readColumns(reads []storage.ShardRead) (shards []int32, afters []int64, limits []int32) {
+func readColumns(reads []eventstore.ShardRead) (shards []int32, afters []int64, limits []int32) {
 	for _, r := range reads {
 		shards = append(shards, r.Shard)
 		afters = append(afters, r.After)
-		limits = append(limits, toInt(r.Limit))
+		limits = append(limits, convert.IntToInt32(r.Limit))
 	}
 	return shards, afters, limits
 }
 
-func (s *Store) queryPage(ctx context.Context, p reconcilestore.Page) (pgx.Rows, error) {
+func (s *engine) ReconcileRows(
+	ctx context.Context, p reconcilestore.Page,
+) ([]reconcilestore.Row, error) {
 	from := cmp.Or[any](p.After.Since, p.From)
-	return s.pool.direct().Query(ctx, p.Query, p.After.Key, from, p.To, p.Limit)
+	rows, err := s.pool.direct().Query(ctx, p.Query, p.After.Key, from, p.To, p.Limit)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	return sqlstore.ScanPage(rows)
 }

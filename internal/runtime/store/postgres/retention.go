@@ -4,17 +4,17 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
 )
 
-// maintainSent creates and drops the partitions of published events.
-func (s *Store) maintainSent(ctx context.Context, retention time.Duration) error {
+// MaintainSent creates and drops the partitions of published events.
+func (s *engine) MaintainSent(ctx context.Context) error {
 	const maintainCalls = 10 // the relay continues a minute later
 	for call := range maintainCalls {
-		done, err := s.db.Maintain(ctx, retention.Microseconds())
+		done, err := s.db.Maintain(ctx, s.Settings.Retention.Microseconds())
 		if err != nil {
 			return err
 		}
@@ -33,25 +33,24 @@ func (s *Store) maintainSent(ctx context.Context, retention time.Duration) error
 	return nil
 }
 
-// purgeSent deletes the oldest published events.
-func (s *Store) purgeSent(ctx context.Context, p storage.PurgeParams) (int64, error) {
-	found, err := s.search.EndOfSent(ctx, outboxdb.EndOfSentParams{
-		Before: p.Before, Count: toInt(p.Limit) - 1,
+func (s *engine) PurgeSent(ctx context.Context, p eventstore.PurgeParams) (int64, error) {
+	found, err := s.search.EndOfSent(ctx, queries.EndOfSentParams{
+		Before: p.Before, Count: p.Limit - 1,
 	})
 	if err != nil {
 		return 0, err
 	}
-	end := outboxdb.PurgeSentParams{Before: p.Before, LastAt: p.Before}
+	end := query.PurgeSentParams{Before: p.Before, LastAt: p.Before}
 	for _, last := range found { // one, or none if fewer are left
 		end.LastAt, end.LastSeq = last.SentAt, last.Seq
 	}
 	return s.db.PurgeSent(ctx, end)
 }
 
-func (s *Store) republish(
-	_ *queries, ctx context.Context, p storage.RepublishEventsParams,
+func (s *engine) Republish(
+	ctx context.Context, p eventstore.RepublishEventsParams,
 ) (int, error) {
-	var q outboxdb.RepublishEventsParams
+	var q queries.RepublishEventsParams
 	for i, e := range p.Events {
 		if i == 0 || e.At.Before(q.First) {
 			q.First = e.At
@@ -60,7 +59,7 @@ func (s *Store) republish(
 			q.Last = e.At
 		}
 		q.Seqs = append(q.Seqs, e.Seq)
-		q.Ids = append(q.Ids, e.Event.String())
+		q.Ids = append(q.Ids, e.Event)
 		q.Policies = append(q.Policies, e.Policy(p.Consumer).String())
 		q.EditSeqs = append(q.EditSeqs, e.Edit.Seq)
 		q.EditTimesUs = append(q.EditTimesUs, max(0, e.EditAt.UnixMicro()))
@@ -68,3 +67,6 @@ func (s *Store) republish(
 	rows, err := s.search.RepublishEvents(ctx, q)
 	return len(rows), err
 }
+
+// Compact does nothing, since autovacuum reclaims space.
+func (*engine) Compact(context.Context) error { return nil }

@@ -9,70 +9,73 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/overflow"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgsql"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
-	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/sqlstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// sqlPool implements pool and driver for database/sql.
+// sqlPool implements pool for database/sql.
 type sqlPool struct {
 	sqlSender
-	s         *Store
+	s         *engine
 	listenURL string
 }
 
-// NewSQL returns the store of a catalogue in the database of pool. Consumers is the number of the
-// catalogue's consumers.
-func NewSQL(c *Catalogue, pool *sql.DB, consumers int) *Outbox[*sql.Tx] {
+// NewSQL is like NewPgx, for database/sql.
+func NewSQL(c Catalogue, pool *sql.DB, consumers int, generated any) *sqlstore.Store {
 	p := new(sqlPool)
-	s := p.newStore(c)
-	adapter.Describe(&s.doorbell, engineName, pool, c.settings.Service)
+	p.s = newEngine(c, p)
 	p.DB = pgsql.New(pool, func(driverConn any) any {
 		if conn := native(driverConn); conn != nil {
 			return conn
 		}
 		return nil
 	})
-	p.HasSchema = c.settings.Names.Schema != ""
-	p.SetBarrier(&s.doorbell)
-	if c.settings.HasHandlers() {
-		p.Share(c.settings.CountOwners(consumers))
+	p.HasSchema = c.Settings.Names.Schema != ""
+	if c.HasHandlers() {
+		p.Share(c.Settings.CountOwners(consumers))
 	}
-	s.planQueries()
-	return s
+
+	instance := c.NewInstance(pool)
+	p.SetBarrier(instance)
+	return sqlstore.New(c.Catalogue, instance, p.s, generated)
 }
 
-// DetachedSQL returns a store without a pool, for the enqueue methods of a handler's transaction.
-func DetachedSQL(c *Catalogue) *Outbox[*sql.Tx] { return new(sqlPool).newStore(c) }
-
-func (p *sqlPool) newStore(c *Catalogue) *Outbox[*sql.Tx] {
-	p.s = &Store{catalogue: c, pool: p}
-	return &Outbox[*sql.Tx]{Store: p.s, driver: p}
+// DetachedSQL returns a store without a pool, which works only in its callers' transactions.
+func DetachedSQL(c Catalogue, generated any) *sqlstore.Store {
+	p := new(sqlPool)
+	p.s = newEngine(c, p)
+	return sqlstore.New(c.Catalogue, eventstore.NewInstance(), p.s, generated)
 }
 
 // SetListenURL makes a store's listeners open their own connections.
-func SetListenURL(s *Outbox[*sql.Tx], url string) { s.pool.(*sqlPool).listenURL = url }
-
-func (p *sqlPool) direct() outboxdb.DBTX   { return planned{sender: p} }
-func (p *sqlPool) countConnections() int64 { return p.Connections() }
-func (p *sqlPool) reset()                  { p.Reset() }
-func (p *sqlPool) isBusy() bool            { return p.Busy() }
-func (p *sqlPool) hasSpare() bool          { return p.Spare() }
-
-func (*sqlPool) asTx(untyped any) (transaction, error) {
-	if _, ok := untyped.(*sql.Tx); !ok {
-		return nil, fmt.Errorf("%T is not a *sql.Tx", untyped)
-	}
-	return untyped, nil
+func SetListenURL(s *sqlstore.Store, url string) {
+	s.Relaying.(*engine).pool.(*sqlPool).listenURL = url
 }
 
-func (*sqlPool) connOf(tx transaction) outboxdb.DBTX { return sqlTx{tx.(*sql.Tx)} }
+func (p *sqlPool) direct() queries.Conn    { return planned{sender: p} }
+func (p *sqlPool) countConnections() int64 { return p.Connections() }
+func (p *sqlPool) reset()                  { p.Reset() }
+
+func (p *sqlPool) hasSpare() bool { return p.Spare() }
+
+func (*sqlPool) checkType(tx any) error {
+	if _, ok := tx.(*sql.Tx); !ok {
+		return fmt.Errorf("%T is not a *sql.Tx", tx)
+	}
+	return nil
+}
+
+func (*sqlPool) connOf(tx any) queries.Conn { return sqlTx{tx.(*sql.Tx)} }
 
 // connect opens a connection of the listener's own, or pins one in the pool.
 func (p *sqlPool) connect(ctx context.Context, l *listener) (err error) {
@@ -93,54 +96,54 @@ func (p *sqlPool) connect(ctx context.Context, l *listener) (err error) {
 }
 
 func (p *sqlPool) transactAt(
-	ctx context.Context, level sql.IsolationLevel, f func(*sql.Tx) error,
+	ctx context.Context, level sql.IsolationLevel, f func(tx any) error,
 ) error {
-	return p.TransactAt(ctx, level, f)
+	return p.TransactAt(ctx, level, func(tx *sql.Tx) error { return f(tx) })
 }
 
-func (*sqlPool) control(ctx context.Context, tx *sql.Tx, statement string) error {
-	return adapter.Control(ctx, tx, statement)
+func (*sqlPool) control(ctx context.Context, tx any, statement string) error {
+	return query.Exec(ctx, tx.(*sql.Tx), query.Bind(statement))
 }
 
-func (*sqlPool) levelOf(ctx context.Context, tx *sql.Tx) (string, error) {
-	return pgsql.LevelOf(ctx, tx)
+func (*sqlPool) levelOf(ctx context.Context, tx any) (string, error) {
+	return pgsql.LevelOf(ctx, tx.(*sql.Tx))
 }
 
-func (p *sqlPool) inTx(ctx context.Context, params inboxstore.InTxParams[*sql.Tx]) error {
+func (p *sqlPool) inTx(ctx context.Context, params inboxstore.InTxParams[any]) error {
 	return p.InTx(ctx, params)
 }
 
-func (*sqlPool) insertTogether(context.Context, transaction, []storage.Row) (bool, error) {
+func (*sqlPool) insertTogether(context.Context, any, []storage.Row) (bool, error) {
 	return false, nil
 }
 
 func (*sqlPool) claimStored(
-	context.Context, transaction, inboxstore.ClaimParams,
+	context.Context, any, consumerstore.ClaimParams,
 ) (*inboxstore.DeadMessage, error) {
 	return nil, nil
 }
 
 func (p *sqlPool) beginBatch(
-	ctx context.Context, tx transaction, params inboxstore.BeginBatchParams,
-) (inboxstore.BeginBatchResult, error) {
+	ctx context.Context, tx any, params consumerstore.BeginBatchParams,
+) (consumerstore.BeginBatchResult, error) {
 	db := p.s.queriesIn(tx)
 	reset, err := p.BeginBatch(ctx, tx.(*sql.Tx), params.Settings)
-	next := func(ctx context.Context, claim inboxstore.ClaimParams) (bool, error) {
+	next := func(ctx context.Context, claim consumerstore.ClaimParams) (bool, error) {
 		if err := reset(ctx); err != nil {
 			return false, err
 		}
-		if claim.Hold != (outbox.ID{}) {
-			return p.s.claimUnheld(ctx, db, claim)
+		if claim.Hold != (storage.ID{}) {
+			return p.s.ClaimUnheld(ctx, tx, claim)
 		}
 		n, err := db.ClaimFresh(ctx, p.s.freshClaim(claim))
 		return n == 1, err
 	}
-	return inboxstore.BeginBatchResult{Next: next}, err
+	return consumerstore.BeginBatchResult{Next: next}, err
 }
 
-func (p *sqlPool) claimKey(ctx context.Context, params keystore.ClaimParams[*sql.Tx]) error {
+func (p *sqlPool) claimKey(ctx context.Context, params keystore.ClaimParams) error {
 	return p.Request(ctx, params.Options, func(tx *sql.Tx, strict bool) error {
-		c := keystore.Claim[*sql.Tx]{Tx: tx}
+		c := keystore.Claim{Tx: tx}
 		if err := p.lockKey(ctx, &c, params, strict); err != nil {
 			return p.s.failed("lock the key", err)
 		}
@@ -149,11 +152,11 @@ func (p *sqlPool) claimKey(ctx context.Context, params keystore.ClaimParams[*sql
 }
 
 func (p *sqlPool) lockKey(
-	ctx context.Context, c *keystore.Claim[*sql.Tx], params keystore.ClaimParams[*sql.Tx],
+	ctx context.Context, c *keystore.Claim, params keystore.ClaimParams,
 	strict bool,
 ) error {
 	db := p.s.queriesIn(c.Tx)
-	lock, err := db.LockKey(ctx, outboxdb.LockKeyParams{
+	lock, err := db.LockKey(ctx, queries.LockKeyParams{
 		ID: params.ID, IdleMs: fmt.Sprint(min(params.Idle.Milliseconds(), math.MaxInt32)),
 	})
 	if err != nil {
@@ -162,20 +165,21 @@ func (p *sqlPool) lockKey(
 	var fresh int64
 	c.Locked = lock.Locked
 	if c.Locked && strict {
-		err = pgsql.Tentatively(ctx, c.Tx,
+		err = pgsql.Tentatively(ctx, c.Tx.(*sql.Tx),
 			func() (err error) { fresh, err = db.ProbeKey(ctx, params.ID); return err })
 	}
 	if err == nil && fresh == 0 {
-		c.Record, err = p.s.keyRecord(db.ReadKey(ctx, params.ID))
+		c.Record, err = sqlstore.ReadKey(ctx, db, params.ID)
+		err = p.s.failed("read the key", err)
 	}
 	if err != nil {
 		return err
 	}
 	c.DeleteExpired = func() error { return db.DeleteExpiredKey(ctx, params.ID) }
 	return p.BeginRequest(ctx, c, pgsql.Key{
-		RestorePlanner: outboxdb.RestoreKeyPlanner,
+		RestorePlanner: queries.RestoreKeyPlanner,
 		Insert: func(r keystore.Record) error {
-			_, err := db.InsertKey(ctx, outboxdb.InsertKeyParams{
+			_, err := db.InsertKey(ctx, query.InsertKeyParams{
 				ID: params.ID, Endpoint: params.Endpoint, Fingerprint: r.Fingerprint,
 				Response: r.Response,
 				TtlUs:    params.TTL.Microseconds(),
@@ -189,7 +193,7 @@ func (p *sqlPool) transactJobs(
 	ctx context.Context, idle time.Duration, f func(jobstore.Statements) error,
 ) error {
 	return p.Transact(ctx, func(tx *sql.Tx) error {
-		if _, err := tx.ExecContext(ctx, adapter.LimitIdle(outboxdb.PlanRead, idle)); err != nil {
+		if _, err := tx.ExecContext(ctx, pgsql.LimitIdle(queries.PlanRead, idle)); err != nil {
 			return err
 		}
 		return f(p.s.jobsIn(sqlTx{tx}))
@@ -198,7 +202,7 @@ func (p *sqlPool) transactJobs(
 
 func (p *sqlPool) reserveForJobs(ctx context.Context) (jobstore.Reserved, error) {
 	return p.Reserve(ctx, func(c *pgsql.Conn) jobstore.Statements {
-		return p.s.jobsIn(planned{sqlSender{DB: p.DB, reserved: c}, outboxdb.PlanRead})
+		return p.s.jobsIn(planned{sqlSender{DB: p.DB, reserved: c}, queries.PlanRead})
 	})
 }
 
@@ -210,6 +214,13 @@ func (p *sqlPool) runJob(ctx context.Context, h jobstore.Handler) error {
 
 func (p *sqlPool) openOverflow() (overflow.Pool, error) {
 	return p.OpenOverflow(func(db *pgsql.DB) jobstore.Statements {
-		return p.s.jobsIn(planned{sqlSender{DB: db}, outboxdb.PlanRead})
+		return p.s.jobsIn(planned{sqlSender{DB: db}, queries.PlanRead})
 	})
+}
+
+func (p *sqlPool) slots() *handlertx.Slots {
+	if p.DB == nil {
+		return nil
+	}
+	return p.Slots()
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgsql"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
 )
 
 // The queries are compiled for pgx. The types in this file run them on database/sql.
@@ -62,8 +62,8 @@ func sendSeparately(ctx context.Context, conn *pgsql.Conn, queue []*pgx.QueuedQu
 	var statements []pgsql.Statement
 	for _, q := range queue {
 		switch q.SQL {
-		case readCommitted, outboxdb.PlanRead, outboxdb.PlanWrite, outboxdb.PlanPage,
-			outboxdb.PlanSettle:
+		case readCommitted, queries.PlanRead, queries.PlanWrite, queries.PlanPage,
+			queries.PlanSettle:
 			if statements == nil {
 				setup = append(setup, q.SQL)
 				continue
@@ -110,7 +110,7 @@ func (b *sqlBatch) Close() error {
 	return b.err
 }
 
-// sqlTx implements outboxdb.DBTX on a transaction.
+// sqlTx implements queries.Conn on a transaction.
 type sqlTx struct{ tx *sql.Tx }
 
 func (t sqlTx) Exec(ctx context.Context, text string, args ...any) (pgconn.CommandTag, error) {

@@ -1,10 +1,12 @@
-// Package reconcilestore has the values that package reconcile exchanges with a store, and with the
-// operators' commands.
+// Package reconcilestore has the values that package reconcile exchanges with a store.
 package reconcilestore
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
-// Page holds the parameters of reconcile.Store.ReconcileRows.
+// Page holds the parameters of Source.ReconcileRows.
 type Page struct {
 	Query string
 	// From and To limit the rows' times, inclusively. A store may return other rows too.
@@ -16,15 +18,8 @@ type Page struct {
 // Row holds the key and since columns of a business row, as the driver returns them.
 type Row struct{ Key, Since any }
 
-// Finding is a row without an event.
-type Finding struct {
-	Key   string // as an event's key
-	Since time.Time
-}
-
-// Coverage describes the rows that a check examined.
-type Coverage struct {
-	From, To time.Time // the window, which the retention limits
-	Rows     int
-	Warning  string // why rows in the window may have been hidden, or ""
+// Source runs the query of a rule. sqlc cannot compile that query, because it does not know the
+// service's own tables.
+type Source interface {
+	ReconcileRows(context.Context, Page) ([]Row, error)
 }

@@ -4,23 +4,32 @@ import (
 	"context"
 	"database/sql"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/portable"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/sqlite/sqlitetx"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-func (s *Store) insert(ctx context.Context, tx *sql.Tx, rows []storage.Row) error {
+func (s *engine) Insert(ctx context.Context, untyped any, rows []storage.Row) error {
+	tx := untyped.(*sql.Tx)
 	if s.file != nil { // a handler's transaction has been checked already
 		if err := s.file.CheckFile(ctx, tx); err != nil {
 			return err
 		}
 	}
-	if err := adapter.CheckSQLiteTx(ctx, tx); err != nil {
+	if err := sqlitetx.CheckTx(ctx, tx); err != nil {
 		return err
 	}
+
+	db := s.queriesOn(tx)
 	for _, r := range rows {
-		if err := insertOne(ctx, s.queriesOn(tx), r); err != nil {
+		if err := portable.InsertOne(ctx, db, r); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (s *engine) ListOwn(ctx context.Context, tx any, newest int64) ([]eventstore.Item, error) {
+	return s.ListVisible(ctx, s.In(tx), newest)
 }

@@ -4,30 +4,30 @@ import (
 	"context"
 	"database/sql"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/sqlite/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
-// readKeyForReplay reads a key without its lock.
-func (s *Store) readKeyForReplay(ctx context.Context, id []byte) (keystore.Record, error) {
-	return s.keyRecord(s.db.ReadKey(ctx, id))
+func (s *engine) ReadKeyForReplay(ctx context.Context, id []byte) (keystore.Record, error) {
+	return s.ReadKey(ctx, s.db, id)
 }
 
-func (s *Store) handlerMayQueue() bool { return true }
+func (s *engine) HandlerMayQueue() bool { return true }
 
-// claimKey needs no lock on the key, since the transaction holds the only write lock.
-func (s *Store) claimKey(ctx context.Context, p keyParams) error {
-	run := func(tx *sql.Tx) error {
-		key := s.keyQueries(ctx, s.queriesOn(tx), p)
+// ClaimKey needs no lock on the key, since the transaction holds the only write lock.
+func (s *engine) ClaimKey(ctx context.Context, p keystore.ClaimParams) error {
+	run := func(untyped any) error {
+		tx := untyped.(*sql.Tx)
+		key := s.KeyQueries(ctx, s.queriesOn(tx), p)
 		key.Undo = func() error { return s.file.UndoHandler(ctx, tx) }
 		key.Check = func() error { return s.file.CheckHandlerTx(ctx, tx) }
 		return key.Claim(tx, p)
 	}
-	return s.file.InTx(ctx, inboxstore.InTxParams[*sql.Tx]{Options: p.Options, Run: run})
+	return s.file.InTx(ctx, inboxstore.InTxParams[any]{Options: p.Options, Run: run})
 }
 
-func insertKey(ctx context.Context, db *queries, q outboxdb.InsertKeyParams) (bool, error) {
+func (db *operations) AddKey(ctx context.Context, q query.InsertKeyParams) (bool, error) {
 	n, err := db.InsertKey(ctx, q)
 	return n == 1, err
 }

@@ -5,46 +5,51 @@ import (
 	"context"
 	"database/sql"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/sqlite/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/portable"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// claimEvent never finds an event in flight, since the transaction holds the only write lock.
-func (s *Store) claimEvent(
-	ctx context.Context, db *queries, p inboxstore.ClaimParams,
-) (inboxstore.Claim, error) {
-	q := outboxdb.ClaimEventParams{
-		Consumer: p.Consumer, EventID: toID(p.Event), Service: s.settings.Service,
+// ClaimEvent never finds an event in flight, since the transaction holds the only write lock.
+func (s *engine) ClaimEvent(
+	ctx context.Context, tx any, p consumerstore.ClaimParams,
+) (consumerstore.Claim, error) {
+	db := s.On(tx.(*sql.Tx))
+	q := query.ClaimEventParams{
+		Consumer: p.Consumer, EventID: p.Event, Service: s.Settings.Service,
 	}
 	if n, err := db.ClaimEvent(ctx, q); err != nil || n == 1 {
-		return inboxstore.ClaimFresh, err
+		return consumerstore.ClaimFresh, err
 	}
-	return inboxstore.ClaimDuplicate, s.checkTables(ctx, db) // unsuitable tables also yield no row
+	return consumerstore.ClaimDuplicate, s.CheckTables(ctx, db) // unsuitable tables also yield no row
 }
 
-func (s *Store) claimUnheld(
-	ctx context.Context, db *queries, p inboxstore.ClaimParams,
+func (s *engine) ClaimUnheld(
+	ctx context.Context, tx any, p consumerstore.ClaimParams,
 ) (bool, error) {
-	n, err := db.ClaimUnheld(ctx, outboxdb.ClaimUnheldParams{
-		Consumer: p.Consumer, EventID: toID(p.Event), Hold: toID(p.Hold),
-		Service: s.settings.Service,
+	db := s.On(tx.(*sql.Tx))
+	n, err := db.ClaimUnheld(ctx, query.ClaimUnheldParams{
+		Consumer: p.Consumer, EventID: p.Event, Hold: p.Hold,
+		Service: s.Settings.Service,
 	})
 	if err != nil {
-		err = cmp.Or(s.checkTables(ctx, db), err)
+		err = cmp.Or(s.CheckTables(ctx, db), err)
 	}
 	return n == 1, err
 }
 
-func (s *Store) nextHandler(ctx context.Context, tx *sql.Tx) error {
+func (s *engine) NextHandler(ctx context.Context, tx *sql.Tx) error {
 	return s.file.NextHandler(ctx, tx)
 }
 
-func (s *Store) inTx(ctx context.Context, p inboxstore.InTxParams[*sql.Tx]) error {
+func (s *engine) InTx(ctx context.Context, p inboxstore.InTxParams[any]) error {
 	return s.file.InTx(ctx, p)
 }
 
-func (*Store) beginBatch(
-	_ context.Context, _ *sql.Tx, _ inboxstore.BeginBatchParams, next claimFunc,
-) (claimFunc, error) {
-	return next, nil
+func (db *operations) FindEndOfChunk(
+	ctx context.Context, q query.EndOfChunkParams,
+) (storage.ID, error) {
+	return portable.FindEndOfChunk(ctx, db, q)
 }

@@ -2,19 +2,26 @@ package sqlite
 
 import (
 	"context"
+	"database/sql"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/sqlite/outboxdb"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/sqlite/queries"
 )
 
-func (s *Store) compact(ctx context.Context) error { return s.file.Checkpoint(ctx) }
+func (s *engine) Compact(ctx context.Context) error { return s.file.Checkpoint(ctx) }
 
-// Listen implements storage.Store.
-func (s *Store) Listen(ctx context.Context, p storage.ListenParams) (storage.ListenResult, error) {
-	return storage.ListenResult{}, s.failed("outbox: listen", s.file.Listen(ctx, p))
+// Listen implements eventstore.Relay.
+func (s *engine) Listen(
+	ctx context.Context, p eventstore.ListenParams,
+) (eventstore.ListenResult, error) {
+	return eventstore.ListenResult{}, s.failed("outbox: listen", s.file.Listen(ctx, p))
 }
 
-func (s *Store) purgeSent(ctx context.Context, p storage.PurgeParams) (int64, error) {
-	return s.change(ctx, (*queries).PurgeSentBefore,
-		outboxdb.PurgeSentBeforeParams{Before: toTime(p.Before), Count: toInt(p.Limit)})
+func (s *engine) PurgeSent(ctx context.Context, p eventstore.PurgeParams) (n int64, err error) {
+	q := queries.PurgeSentBeforeParams{Before: p.Before, Count: int64(p.Limit)}
+	err = s.file.Transact(ctx, func(tx *sql.Tx) (err error) {
+		n, err = s.queriesOn(tx).PurgeSentBefore(ctx, q)
+		return err
+	})
+	return n, err
 }

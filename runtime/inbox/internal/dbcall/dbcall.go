@@ -9,8 +9,9 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 // Timeout is the usual limit.
@@ -20,8 +21,8 @@ const Timeout = 10 * time.Second
 var Brief = handlertx.Options{Idle: Timeout}
 
 // InBriefTx calls run in a transaction with the options Brief.
-func InBriefTx[Tx any](ctx context.Context, store inboxstore.Store[Tx], run func(Tx) error) error {
-	_, err := store.InTx(ctx, inboxstore.InTxParams[Tx]{Options: Brief, Run: run})
+func InBriefTx(ctx context.Context, store consumerstore.Store, run func(any) error) error {
+	_, err := store.InTx(ctx, inboxstore.InTxParams[any]{Options: Brief, Run: run})
 	return err
 }
 

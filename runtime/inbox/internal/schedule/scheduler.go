@@ -26,9 +26,9 @@ type Scheduler struct {
 	Consumer    string
 	CancelAfter time.Duration // the setting cancel_slow_after, or zero
 
-	Places   atomic.Int32    // the subscriber's concurrency, or zero if it is unknown
-	Pool     handlertx.Probe // finds the pool, unless the store does not share one
-	Handlers atomic.Int32    // the handlers that are running, which the inbox counts
+	Places   atomic.Int32     // the subscriber's concurrency, or zero if it is unknown
+	Pool     *handlertx.Slots // nil unless the store divides its pool
+	Handlers atomic.Int32     // the handlers that are running, which the inbox counts
 
 	mu     sync.Mutex
 	active []*Call // calls that have a connection or may ask for one
@@ -209,7 +209,7 @@ func (s *Scheduler) activate(c *Call) {
 // capacity applies rule 1.
 func (s *Scheduler) capacity() int {
 	places := cmp.Or(int(s.Places.Load()), defaultPlaces)
-	if pool := s.Pool.Slots(); pool != nil {
+	if pool := s.Pool; pool != nil {
 		return min(places, pool.Part(s.Consumer))
 	}
 	return places

@@ -89,7 +89,7 @@ func (s *Scheduler) grantTurns() {
 // expectsConnection reports whether a further call should ask for a connection. If the pool is
 // unknown, one call at a time finds out by asking.
 func (s *Scheduler) expectsConnection() bool {
-	pool := s.Pool.Slots()
+	pool := s.Pool
 	if s.hasBatch() || pool != nil && len(s.active) < pool.Part(s.Consumer) {
 		return true
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -32,13 +32,13 @@ func corrects(d, row *DeadMessage) bool {
 
 // isEarlier reports whether d was enqueued before row. Databases keep times to the microsecond.
 func isEarlier(d, row *DeadMessage) bool {
-	limit := relayed.EnqueuedAt(&row.Message).Add(-time.Microsecond)
-	return relayed.EnqueuedAt(&d.Message).Before(limit)
+	limit := relayed.EnqueuedAt(row.Headers, row.CreatedAt).Add(-time.Microsecond)
+	return relayed.EnqueuedAt(d.Headers, d.CreatedAt).Before(limit)
 }
 
 // findCorrected returns how many of the first messages can be stored, and the rows that they
 // replace.
-func (w *Store[Tx]) findCorrected(
+func (w *Store) findCorrected(
 	ctx context.Context, all []DeadMessage,
 ) (storable int, replaced []*DeadMessage, _ error) {
 	if len(all) == 0 {
@@ -72,7 +72,7 @@ func (w *Store[Tx]) findCorrected(
 
 // checkWritten returns ErrRowChanged if a message that has just been stored corrects its row.
 // Another delivery then wrote the row after findCorrected, so the message must be redelivered.
-func (w *Store[Tx]) checkWritten(ctx context.Context, all ...DeadMessage) error {
+func (w *Store) checkWritten(ctx context.Context, all ...DeadMessage) error {
 	storable, replaced, err := w.findCorrected(ctx, all)
 	if err == nil && (storable < len(all) || len(replaced) > 0) {
 		return ErrRowChanged
@@ -82,15 +82,16 @@ func (w *Store[Tx]) checkWritten(ctx context.Context, all ...DeadMessage) error 
 
 // removeParked deletes parked messages without recording their events as handled. Stores can do
 // that only with a message that blocks its key, so each is first marked as one.
-func (w *Store[Tx]) removeParked(ctx context.Context, tx Tx, rows ...*DeadMessage) error {
+func (w *Store) removeParked(ctx context.Context, tx any, rows ...*DeadMessage) error {
 	if err := w.CheckRows(ctx, tx, rows...); err != nil || len(rows) == 0 {
 		return err
 	}
-	var change inboxstore.ChangeHeldParams
+	var change consumerstore.ChangeHeldParams
 	for _, row := range rows {
 		d := *row
 		d.Blocking = true
-		_, err := w.db.AddDeadMessage(ctx, tx, inboxstore.AddDeadMessageParams{Dead: asStored(d)})
+		_, err := w.db.AddDeadMessage(ctx, tx,
+			consumerstore.AddDeadMessageParams{Dead: asStored(d)})
 		if err != nil {
 			return err
 		}
@@ -101,7 +102,7 @@ func (w *Store[Tx]) removeParked(ctx context.Context, tx Tx, rows ...*DeadMessag
 }
 
 // MayBeSuperseded reports whether a stored message could be shown to correct m.
-func (w *Store[Tx]) MayBeSuperseded(ctx context.Context, m *outbox.Message) bool {
+func (w *Store) MayBeSuperseded(ctx context.Context, m *outbox.Message) bool {
 	return hasComparableTime(m) && !w.IsStored(ctx)
 }
 
@@ -109,12 +110,14 @@ func (w *Store[Tx]) MayBeSuperseded(ctx context.Context, m *outbox.Message) bool
 // untimed message whose id has the version that the runtime generates counts as the first event of
 // its id. Any other untimed message comes from an earlier release or another system, and may be a
 // correction whose transaction began before its original was enqueued.
-func hasComparableTime(m *outbox.Message) bool { return relayed.IsTimed(m) || m.ID.Version() == 7 }
+func hasComparableTime(m *outbox.Message) bool {
+	return relayed.IsTimed(m.Headers) || m.ID.Version() == 7
+}
 
 // supersedes reports whether row is a correction of d, by times that can be compared.
 func supersedes(row, d *DeadMessage) bool {
-	isComparable := relayed.WasDelayed(&d.Message) ||
-		relayed.IsTimed(&row.Message) && hasComparableTime(&d.Message)
+	isComparable := relayed.WasDelayed(d.Headers, d.CreatedAt) ||
+		relayed.IsTimed(row.Headers) && hasComparableTime(&d.Message)
 	return isComparable && corrects(row, d) && isEarlier(d, row)
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -44,7 +44,7 @@ type DeadView struct {
 
 func (v *DeadView) add(d *DeadMessage) {
 	v.hasDead = v.hasDead || !d.Waiting()
-	v.hasTimed = v.hasTimed || relayed.IsTimed(&d.Message)
+	v.hasTimed = v.hasTimed || relayed.IsTimed(d.Headers)
 	v.isPartial = v.isPartial || len(v.ids) >= deadViewSize
 	if !v.isPartial {
 		v.ids[d.ID] = true
@@ -59,7 +59,7 @@ func (v *DeadView) MayHaveDead() bool { return v.hasDead || v.isPartial }
 
 // MayCorrect reports whether any of the messages may be a correction of m.
 func (v *DeadView) MayCorrect(m *outbox.Message) bool {
-	return v.ids[m.ID] || v.isPartial && (v.hasTimed || !v.isScanned || relayed.IsTimed(m))
+	return v.ids[m.ID] || v.isPartial && (v.hasTimed || !v.isScanned || relayed.IsTimed(m.Headers))
 }
 
 // isRecentFor reports whether m's delivery can rely on the view, which may be nil.
@@ -68,7 +68,7 @@ func (v *DeadView) isRecentFor(m *outbox.Message) bool {
 		return false
 	}
 	limit := deadViewAge
-	if relayed.IsTimed(m) {
+	if relayed.IsTimed(m.Headers) {
 		limit = max(briefViewAge, viewAgePerID*time.Duration(len(v.ids)))
 	}
 	return time.Since(v.at) < limit
@@ -112,7 +112,7 @@ func (s *deadSearch) beginRenewal(view *DeadView) bool {
 }
 
 // ViewDead returns a view that is recent enough for m or, if none can be read, the last one.
-func (w *Store[Tx]) ViewDead(ctx context.Context, m *outbox.Message) *DeadView {
+func (w *Store) ViewDead(ctx context.Context, m *outbox.Message) *DeadView {
 	if view := w.dead.view.Load(); !view.isRecentFor(m) || w.dead.beginRenewal(view) {
 		searchJointly(ctx, &w.dead.views, struct{}{},
 			func(ctx context.Context, _ []struct{}) (map[struct{}]struct{}, error) {
@@ -126,7 +126,7 @@ func (w *Store[Tx]) ViewDead(ctx context.Context, m *outbox.Message) *DeadView {
 }
 
 // readDeadView replaces the view, unless another call has just done so.
-func (w *Store[Tx]) readDeadView(ctx context.Context) error {
+func (w *Store) readDeadView(ctx context.Context) error {
 	last, notes := w.dead.view.Load(), w.dead.notes.Load()
 	if last != nil && time.Since(last.at) < briefViewAge {
 		return nil
@@ -154,7 +154,7 @@ func (w *Store[Tx]) readDeadView(ctx context.Context) error {
 }
 
 // readPage adds the next messages to a view.
-func (w *Store[Tx]) readPage(ctx context.Context, view *DeadView) error {
+func (w *Store) readPage(ctx context.Context, view *DeadView) error {
 	r, err := w.db.ListDeadMessages(ctx, inboxstore.ListDeadMessagesParams{
 		Filter: Filter{Consumer: w.consumer, State: inboxstore.StateAny},
 		After:  view.scanned, Limit: deadViewSize + 1,
@@ -168,12 +168,12 @@ func (w *Store[Tx]) readPage(ctx context.Context, view *DeadView) error {
 }
 
 // withIDs selects the consumer's dead and waiting messages that have one of the ids.
-func (w *Store[Tx]) withIDs(ids ...outbox.ID) Filter {
+func (w *Store) withIDs(ids ...outbox.ID) Filter {
 	return Filter{IDs: ids, Consumer: w.consumer, State: inboxstore.StateAny}
 }
 
 // FindStored returns the dead and waiting messages with the given ids. The result has every id.
-func (w *Store[Tx]) FindStored(
+func (w *Store) FindStored(
 	ctx context.Context, ids []outbox.ID,
 ) (map[outbox.ID][]DeadMessage, error) {
 	r, err := w.db.ListDeadMessages(ctx, inboxstore.ListDeadMessagesParams{
@@ -190,7 +190,7 @@ func (w *Store[Tx]) FindStored(
 }
 
 // FindEvent is FindStored for one id. Concurrent calls share a query.
-func (w *Store[Tx]) FindEvent(ctx context.Context, id outbox.ID) (_ []DeadMessage, ok bool) {
+func (w *Store) FindEvent(ctx context.Context, id outbox.ID) (_ []DeadMessage, ok bool) {
 	return searchJointly(ctx, &w.dead.rows, id, w.FindStored)
 }
 

@@ -8,19 +8,19 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 )
 
 // DiscardHeld implements inbox.DiscardHeld.
-func DiscardHeld[Tx any](
-	ctx context.Context, store inboxstore.Store[Tx], tx Tx, d DeadMessage, discard func() error,
+func DiscardHeld(
+	ctx context.Context, store consumerstore.Store, tx any, d DeadMessage, discard func() error,
 ) error {
 	if !d.Blocking {
 		return discard()
 	}
-	w := &Store[Tx]{consumer: d.Consumer, db: store}
-	holds := possibleHolds[Tx](&d)
+	w := &Store{consumer: d.Consumer, db: store}
+	holds := possibleHolds(&d)
 	for n, h := range holds {
 		var err error
 		if holds[n], err = store.LockHold(ctx, tx, h); err != nil {
@@ -32,7 +32,7 @@ func DiscardHeld[Tx any](
 		switch {
 		case err != nil:
 		case h.Head == 0: // LockHold has created it
-			_, err = store.SaveHold(ctx, tx, inboxstore.SaveHoldParams{Hold: h})
+			_, err = store.SaveHold(ctx, tx, consumerstore.SaveHoldParams{Hold: h})
 		case h.Head == d.Number:
 			h.Failures = 0
 			err = w.postpone(ctx, tx, &h, 0)
@@ -43,8 +43,8 @@ func DiscardHeld[Tx any](
 
 // possibleHolds returns the holds that d may be in. A key has two, because only the consumer's
 // subscriber knows whether keys are ordered by topic.
-func possibleHolds[Tx any](d *DeadMessage) []Hold {
-	w := &Store[Tx]{consumer: d.Consumer}
+func possibleHolds(d *DeadMessage) []Hold {
+	w := &Store{consumer: d.Consumer}
 	holds := []Hold{w.holdOf(&d.Message)}
 	if d.Key != "" {
 		w.holds.byTopic.Store(true)
@@ -57,10 +57,10 @@ func possibleHolds[Tx any](d *DeadMessage) []Hold {
 const holdsPerCheck = 50
 
 // DeleteEmptyHolds implements inbox.Inbox.DeleteEmptyHolds.
-func (w *Store[Tx]) DeleteEmptyHolds(ctx context.Context, left []DeadMessage) error {
+func (w *Store) DeleteEmptyHolds(ctx context.Context, left []DeadMessage) error {
 	var holds []Hold
 	for n := range left {
-		holds = append(holds, possibleHolds[Tx](&left[n])...)
+		holds = append(holds, possibleHolds(&left[n])...)
 	}
 	// Concurrent commands must lock holds in the same order. As in DiscardHeld, a key's hold for
 	// all topics comes first, since its Key starts with a newline.
@@ -80,21 +80,21 @@ func (w *Store[Tx]) DeleteEmptyHolds(ctx context.Context, left []DeadMessage) er
 }
 
 // deleteIfEmpty leaves holds that still have messages unchanged, so that no key resumes early.
-func (w *Store[Tx]) deleteIfEmpty(ctx context.Context, holds []Hold) error {
+func (w *Store) deleteIfEmpty(ctx context.Context, holds []Hold) error {
 	ctx, cancel := context.WithTimeout(ctx, dbcall.Timeout)
 	defer cancel()
-	return dbcall.InBriefTx(ctx, w.db, func(tx Tx) error {
+	return dbcall.InBriefTx(ctx, w.db, func(tx any) error {
 		for _, h := range holds {
 			h, err := w.db.LockHold(ctx, tx, h)
-			var rest inboxstore.ReadHeldResult
+			var rest consumerstore.ReadHeldResult
 			if err == nil && h.Head != 0 { // otherwise LockHold has created the hold
 				topic, key, _ := strings.Cut(h.Key, "\n")
 				rest, err = w.db.ReadHeld(ctx, tx,
-					inboxstore.ReadHeldParams{Hold: h, Topic: topic, Key: key, Limit: 1})
+					consumerstore.ReadHeldParams{Hold: h, Topic: topic, Key: key, Limit: 1})
 			}
 			if err == nil && len(rest.Messages) == 0 {
 				h.Head = 0
-				_, err = w.db.SaveHold(ctx, tx, inboxstore.SaveHoldParams{Hold: h})
+				_, err = w.db.SaveHold(ctx, tx, consumerstore.SaveHoldParams{Hold: h})
 			}
 			if err != nil {
 				return err

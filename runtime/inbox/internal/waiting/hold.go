@@ -12,7 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/received"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -50,7 +50,7 @@ const heldDelay = time.Hour
 
 // ProbeHolds reports whether the store supports holds. Support is never withdrawn, since keys may
 // be held by then.
-func (w *Store[Tx]) ProbeHolds(ctx context.Context) (isSupported bool, err error) {
+func (w *Store) ProbeHolds(ctx context.Context) (isSupported bool, err error) {
 	if w.holds.support.Load() != supported {
 		_, err = w.listHolds(ctx, 1)
 	}
@@ -58,19 +58,19 @@ func (w *Store[Tx]) ProbeHolds(ctx context.Context) (isSupported bool, err error
 }
 
 // PrepareClaim finds out whether the claim of m must check for a hold, unless that is known.
-func (w *Store[Tx]) PrepareClaim(ctx context.Context, m *outbox.Message) {
+func (w *Store) PrepareClaim(ctx context.Context, m *outbox.Message) {
 	if m.Key != "" && w.holds.support.Load() == supportUnknown {
 		_, _ = w.ProbeHolds(ctx) // the claim reports a failure
 	}
 }
 
 // NoteApplied records that an event was applied, which shows that not every key fails.
-func (w *Store[Tx]) NoteApplied() { w.holds.streak.Store(0) }
+func (w *Store) NoteApplied() { w.holds.streak.Store(0) }
 
 // listHolds returns nothing if holds are not supported.
-func (w *Store[Tx]) listHolds(ctx context.Context, limit int) ([]Hold, error) {
+func (w *Store) listHolds(ctx context.Context, limit int) ([]Hold, error) {
 	r, err := dbcall.Do(ctx, w.db.ListHolds,
-		inboxstore.ListHoldsParams{Consumer: w.consumer, Limit: limit})
+		consumerstore.ListHoldsParams{Consumer: w.consumer, Limit: limit})
 	if handlertx.IsDenied(err) {
 		w.holds.support.CompareAndSwap(supportUnknown, unsupported)
 		return nil, nil
@@ -82,14 +82,14 @@ func (w *Store[Tx]) listHolds(ctx context.Context, limit int) ([]Hold, error) {
 }
 
 // holdOf returns the hold behind which m would wait. Its ID and Key are stored formats.
-func (w *Store[Tx]) holdOf(m *outbox.Message) Hold {
+func (w *Store) holdOf(m *outbox.Message) Hold {
 	id, key := received.HoldOf(m, w.holds.byTopic.Load())
 	return Hold{Consumer: w.consumer, ID: id, Key: key}
 }
 
 // ClaimOf returns the claim for m. Unless m has a Pass, the claim fails while its key is held.
-func (w *Store[Tx]) ClaimOf(ctx context.Context, m *outbox.Message) inboxstore.ClaimParams {
-	p := inboxstore.ClaimParams{Consumer: w.consumer, Event: m.RecordID()}
+func (w *Store) ClaimOf(ctx context.Context, m *outbox.Message) consumerstore.ClaimParams {
+	p := consumerstore.ClaimParams{Consumer: w.consumer, Event: m.RecordID()}
 	if m.Key != "" && w.holds.support.Load() != unsupported && w.PassOf(ctx, m) == (Pass{}) {
 		p.Hold = w.holdOf(m).ID
 	}
@@ -97,7 +97,7 @@ func (w *Store[Tx]) ClaimOf(ctx context.Context, m *outbox.Message) inboxstore.C
 }
 
 // noteFailure records a failed attempt at a waiting message.
-func (w *Store[Tx]) noteFailure(ctx context.Context, d *DeadMessage, m *outbox.Message, err error) {
+func (w *Store) noteFailure(ctx context.Context, d *DeadMessage, m *outbox.Message, err error) {
 	costsAttempt, cause := w.inbox.Blame(ctx, err)
 	if costsAttempt {
 		d.Attempts++
@@ -109,8 +109,8 @@ func (w *Store[Tx]) noteFailure(ctx context.Context, d *DeadMessage, m *outbox.M
 var errNoChange = errors.New("inbox: the hold is missing or not due")
 
 // withHold calls f in a transaction that has locked a hold.
-func (w *Store[Tx]) withHold(ctx context.Context, h Hold, f func(Tx, Hold) error) error {
-	return dbcall.InBriefTx(ctx, w.db, func(tx Tx) error {
+func (w *Store) withHold(ctx context.Context, h Hold, f func(any, Hold) error) error {
+	return dbcall.InBriefTx(ctx, w.db, func(tx any) error {
 		locked, err := w.db.LockHold(ctx, tx, h)
 		if err != nil {
 			return err
@@ -122,7 +122,7 @@ func (w *Store[Tx]) withHold(ctx context.Context, h Hold, f func(Tx, Hold) error
 // addWaiting appends messages to their key, and returns how many of the first it has stored. If the
 // key has no hold, it returns refusal or, if that is nil, creates one that is due after delay.
 // With isRecorded, the first message has just been written to the dead inbox as a blocked one.
-func (w *Store[Tx]) addWaiting(
+func (w *Store) addWaiting(
 	ctx context.Context, all []DeadMessage, isRecorded bool, delay time.Duration, refusal error,
 ) (int, error) {
 	checked := all
@@ -134,7 +134,7 @@ func (w *Store[Tx]) addWaiting(
 	if err != nil || len(all) == 0 {
 		return 0, err
 	}
-	first, change := all[0].Message, inboxstore.ChangeHeldParams{Add: all}
+	first, change := all[0].Message, consumerstore.ChangeHeldParams{Add: all}
 	if since := all[0].DiedAt; !since.IsZero() {
 		change.Waited = time.Since(since)
 	}
@@ -146,7 +146,7 @@ func (w *Store[Tx]) addWaiting(
 		all[n] = asStored(d)
 	}
 	first.ID = all[0].ID
-	err = w.withHold(ctx, w.holdOf(&first), func(tx Tx, h Hold) error {
+	err = w.withHold(ctx, w.holdOf(&first), func(tx any, h Hold) error {
 		if h.Head == 0 && refusal != nil {
 			return refusal
 		}
@@ -164,7 +164,7 @@ func (w *Store[Tx]) addWaiting(
 		h.Failures = delivery.From(ctx).History().Attempts
 		return w.postpone(ctx, tx, &h, delay)
 	})
-	if slices.ContainsFunc(all, func(d DeadMessage) bool { return relayed.IsTimed(&d.Message) }) {
+	if slices.ContainsFunc(all, func(d DeadMessage) bool { return relayed.IsTimed(d.Headers) }) {
 		w.dead.note(all...) // one may be a correction
 	}
 	if err == nil {
@@ -176,11 +176,11 @@ func (w *Store[Tx]) addWaiting(
 // advance returns the first messages of a locked hold and makes it due after delay. It deletes the
 // hold if there are none, unless a command has reserved the key. The messages have only those
 // payloads that fit their share of maxBytes.
-func (w *Store[Tx]) advance(
-	ctx context.Context, tx Tx, h *Hold, limit, maxBytes int, delay time.Duration,
+func (w *Store) advance(
+	ctx context.Context, tx any, h *Hold, limit, maxBytes int, delay time.Duration,
 ) ([]DeadMessage, error) {
 	topic, key, _ := strings.Cut(h.Key, "\n")
-	p := inboxstore.ReadHeldParams{Hold: *h, Topic: topic, Key: key, Limit: limit}
+	p := consumerstore.ReadHeldParams{Hold: *h, Topic: topic, Key: key, Limit: limit}
 	p.MaxPayload = w.maxPayload(maxBytes, limit)
 	r, err := w.db.ReadHeld(ctx, tx, p)
 	w.lists.Ended(err)
@@ -197,34 +197,34 @@ func (w *Store[Tx]) advance(
 		return nil, err
 	case len(r.Messages) > 0:
 		h.Head = r.Messages[0].Number
-		if delay > 0 && inboxstore.IsHeld(w.config, &r.Messages[0]) {
+		if delay > 0 && w.config.IsHeld(&r.Messages[0]) {
 			delay = heldDelay
 		}
 	case isReserved: // the handler of a message that the command has parked may still commit
-		delay = inboxstore.UpkeepInterval
+		delay = consumerstore.UpkeepInterval
 	default:
 		h.Head = 0
 	}
-	_, err = w.db.SaveHold(ctx, tx, inboxstore.SaveHoldParams{Hold: *h, Delay: delay})
+	_, err = w.db.SaveHold(ctx, tx, consumerstore.SaveHoldParams{Hold: *h, Delay: delay})
 	return r.Messages, err
 }
 
 // postpone is advance for a caller that needs no messages.
-func (w *Store[Tx]) postpone(ctx context.Context, tx Tx, h *Hold, delay time.Duration) error {
+func (w *Store) postpone(ctx context.Context, tx any, h *Hold, delay time.Duration) error {
 	_, err := w.advance(ctx, tx, h, 1, 0, delay)
 	return err
 }
 
 // ResumeHolds makes keys due whose first message has left, whichever release or tool removed it.
-func (w *Store[Tx]) ResumeHolds(ctx context.Context) error {
+func (w *Store) ResumeHolds(ctx context.Context) error {
 	if some, err := w.listHolds(ctx, 1); len(some) == 0 {
 		return err
 	}
 	heads, err := dbcall.Do(ctx, w.db.ListResolvedHeads,
-		inboxstore.HoldsParams{Consumer: w.consumer})
+		consumerstore.HoldsParams{Consumer: w.consumer})
 	if len(heads.Numbers) > 0 {
 		_, err = dbcall.Do(ctx, w.db.RetryWaitingMessages,
-			inboxstore.WaitingMessagesParams(heads))
+			consumerstore.WaitingMessagesParams(heads))
 	}
 	if r := w.holds.retrier.Load(); r != nil {
 		r.wake()

@@ -8,8 +8,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/presence"
 	"github.com/outboxgen/outboxgen/internal/runtime/received"
 	"github.com/outboxgen/outboxgen/internal/runtime/sizing"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/contract"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -21,15 +20,15 @@ import (
 
 // lone makes the joint calls of one consumer. Each of its methods reports false if the caller must
 // use the statements for one key, as it always must if the receiver is nil.
-type lone[Tx any] struct {
-	owner *Store[Tx]
-	store contract.LoneMessages[Tx]
+type lone struct {
+	owner *Store
+	store consumerstore.LoneMessages
 
 	taking, finishing joint[heldKey, loneHold]
 	reading           joint[int64, DeadMessage]
 	beginning         joint[int64, struct{}]
 	resolving         joint[int64, struct{}]
-	reservations      joint[inboxstore.ReadAttemptsParams, inboxstore.ReadAttemptsResult]
+	reservations      joint[consumerstore.ReadAttemptsParams, consumerstore.ReadAttemptsResult]
 }
 
 // heldKey identifies a hold and, once that has been read, its message.
@@ -44,19 +43,18 @@ type loneHold struct {
 	row DeadMessage
 }
 
-func newLone[Tx any](w *Store[Tx]) *lone[Tx] {
-	store, ok := w.db.(contract.LoneMessages[Tx])
-	if !ok {
+func newLone(w *Store, store consumerstore.LoneMessages) *lone {
+	if store == nil {
 		return nil
 	}
-	l := &lone[Tx]{owner: w, store: store}
+	l := &lone{owner: w, store: store}
 	l.finishing.spacing, l.resolving.spacing = savingSpacing, savingSpacing
 	return l
 }
 
 // read returns the lone messages among numbers, with the payloads that fit their share of maxBytes.
-func (l *lone[Tx]) read(
-	ctx context.Context, tx Tx, numbers []int64, maxBytes int,
+func (l *lone) read(
+	ctx context.Context, tx any, numbers []int64, maxBytes int,
 ) ([]DeadMessage, error) {
 	maxPayload := l.owner.maxPayload(maxBytes, max(len(numbers), maxLookahead))
 	rows, err := l.store.ReadLoneMessages(ctx, tx, numbers, maxPayload)
@@ -65,15 +63,15 @@ func (l *lone[Tx]) read(
 }
 
 // withHolds locks holds, and calls change with those that match and have a lone message.
-func (l *lone[Tx]) withHolds(
+func (l *lone) withHolds(
 	ctx context.Context, keys []heldKey, maxBytes int, matches func(heldKey, Hold) bool,
-	change func(tx Tx, ids []outbox.ID, numbers []int64) error,
+	change func(tx any, ids []outbox.ID, numbers []int64) error,
 ) (map[heldKey]loneHold, error) {
 	byID, found := map[outbox.ID]heldKey{}, map[heldKey]loneHold{}
 	for _, k := range keys {
 		byID[k.id] = k
 	}
-	return found, dbcall.InBriefTx(ctx, l.owner.db, func(tx Tx) error {
+	return found, dbcall.InBriefTx(ctx, l.owner.db, func(tx any) error {
 		locked, err := l.store.LockHolds(ctx, tx, l.owner.consumer, slices.Collect(maps.Keys(byID)))
 		byHead := map[int64]Hold{}
 		for _, h := range locked {
@@ -103,7 +101,7 @@ func (l *lone[Tx]) withHolds(
 }
 
 // take leases a due hold, and returns it as it was before.
-func (l *lone[Tx]) take(ctx context.Context, id outbox.ID) (loneHold, bool) {
+func (l *lone) take(ctx context.Context, id outbox.ID) (loneHold, bool) {
 	if l == nil {
 		return loneHold{}, false
 	}
@@ -111,7 +109,7 @@ func (l *lone[Tx]) take(ctx context.Context, id outbox.ID) (loneHold, bool) {
 		func(ctx context.Context, keys []heldKey) (map[heldKey]loneHold, error) {
 			return l.withHolds(ctx, keys, sizing.ReadBytes,
 				func(_ heldKey, h Hold) bool { return h.Due },
-				func(tx Tx, ids []outbox.ID, _ []int64) error {
+				func(tx any, ids []outbox.ID, _ []int64) error {
 					return l.store.LeaseHolds(ctx, tx, l.owner.consumer, ids, holdLease)
 				})
 		})
@@ -119,7 +117,7 @@ func (l *lone[Tx]) take(ctx context.Context, id outbox.ID) (loneHold, bool) {
 
 // finish deletes a message that needs no further attempt, and its hold. It ignores reservations:
 // the key has no parked message, so no command can be waiting for the handler of one.
-func (l *lone[Tx]) finish(ctx context.Context, id outbox.ID, number int64) bool {
+func (l *lone) finish(ctx context.Context, id outbox.ID, number int64) bool {
 	if l == nil {
 		return false
 	}
@@ -127,9 +125,9 @@ func (l *lone[Tx]) finish(ctx context.Context, id outbox.ID, number int64) bool 
 		func(ctx context.Context, keys []heldKey) (map[heldKey]loneHold, error) {
 			return l.withHolds(ctx, keys, 0,
 				func(k heldKey, h Hold) bool { return h.Head == k.number },
-				func(tx Tx, ids []outbox.ID, numbers []int64) error {
+				func(tx any, ids []outbox.ID, numbers []int64) error {
 					_, err := l.owner.db.ChangeHeld(ctx, tx,
-						inboxstore.ChangeHeldParams{Delete: numbers})
+						consumerstore.ChangeHeldParams{Delete: numbers})
 					if err != nil {
 						return err
 					}
@@ -140,14 +138,14 @@ func (l *lone[Tx]) finish(ctx context.Context, id outbox.ID, number int64) bool 
 }
 
 // readReplay returns a lone message whose replay has been requested.
-func (l *lone[Tx]) readReplay(ctx context.Context, number int64) (DeadMessage, bool) {
+func (l *lone) readReplay(ctx context.Context, number int64) (DeadMessage, bool) {
 	if l == nil {
 		return DeadMessage{}, false
 	}
 	return l.reading.call(ctx, number,
 		func(ctx context.Context, numbers []int64) (map[int64]DeadMessage, error) {
 			found := map[int64]DeadMessage{}
-			return found, dbcall.InBriefTx(ctx, l.owner.db, func(tx Tx) error {
+			return found, dbcall.InBriefTx(ctx, l.owner.db, func(tx any) error {
 				rows, err := l.read(ctx, tx, numbers, sizing.ReadBytes)
 				for _, d := range rows {
 					if d.Consumer == l.owner.consumer && d.Replaying && d.Replays > 0 {
@@ -160,14 +158,14 @@ func (l *lone[Tx]) readReplay(ctx context.Context, number int64) (DeadMessage, b
 }
 
 // beginReplay takes a requested replay, if text is the mark of a first start.
-func (l *lone[Tx]) beginReplay(ctx context.Context, number int64, text string) bool {
+func (l *lone) beginReplay(ctx context.Context, number int64, text string) bool {
 	if l == nil || text != received.FormatReplay(1) {
 		return false
 	}
 	_, ok := l.beginning.call(ctx, number,
 		func(ctx context.Context, numbers []int64) (map[int64]struct{}, error) {
 			var taken []int64
-			err := dbcall.InBriefTx(ctx, l.owner.db, func(tx Tx) (err error) {
+			err := dbcall.InBriefTx(ctx, l.owner.db, func(tx any) (err error) {
 				taken, err = l.store.BeginReplays(ctx, tx, numbers, text)
 				return err
 			})
@@ -177,7 +175,7 @@ func (l *lone[Tx]) beginReplay(ctx context.Context, number int64, text string) b
 }
 
 // resolve deletes a dead message whose event has been applied.
-func (l *lone[Tx]) resolve(ctx context.Context, number int64) bool {
+func (l *lone) resolve(ctx context.Context, number int64) bool {
 	if l == nil {
 		return false
 	}
@@ -189,20 +187,20 @@ func (l *lone[Tx]) resolve(ctx context.Context, number int64) bool {
 }
 
 // readReservation returns the row that reserves the key of d, which must be the consumer's.
-func (l *lone[Tx]) readReservation(
+func (l *lone) readReservation(
 	ctx context.Context, d *DeadMessage,
-) (inboxstore.ReadAttemptsResult, bool) {
+) (consumerstore.ReadAttemptsResult, bool) {
 	if l == nil {
-		return inboxstore.ReadAttemptsResult{}, false
+		return consumerstore.ReadAttemptsResult{}, false
 	}
-	type results = map[inboxstore.ReadAttemptsParams]inboxstore.ReadAttemptsResult
+	type results = map[consumerstore.ReadAttemptsParams]consumerstore.ReadAttemptsResult
 	return l.reservations.call(ctx, presence.Reservation(d),
-		func(ctx context.Context, notices []inboxstore.ReadAttemptsParams) (results, error) {
+		func(ctx context.Context, notices []consumerstore.ReadAttemptsParams) (results, error) {
 			var events []outbox.ID
 			for _, notice := range notices {
 				events = append(events, notice.Event)
 			}
-			rows, err := l.store.ListAttempts(ctx, notices[0].Consumer, events)
+			rows, err := l.owner.db.ListAttempts(ctx, notices[0].Consumer, events)
 			found := results{}
 			for _, notice := range notices {
 				found[notice] = rows[notice.Event]

@@ -7,7 +7,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -30,17 +30,17 @@ type entry struct {
 	message *outbox.Message
 	number  int // of the attempt, for the backoff
 
-	inboxstore.Result
+	Result
 	delay time.Duration // until the next attempt, after a failure
 }
 
-func (w *Store[Tx]) newEntry(row *DeadMessage, m *outbox.Message) *entry {
+func (w *Store) newEntry(row *DeadMessage, m *outbox.Message) *entry {
 	return &entry{consumer: w.consumer, event: m.ID, Row: row, message: m, number: 1}
 }
 
 func (e *entry) isApplied() bool {
 	return e.Err == nil &&
-		(e.Outcome == inboxstore.OutcomeApplied || e.Outcome == inboxstore.OutcomeDuplicate)
+		(e.Outcome == OutcomeApplied || e.Outcome == OutcomeDuplicate)
 }
 
 // keyRun is a process's work on the stored messages of one key.
@@ -56,9 +56,9 @@ type keyRun struct {
 // tryPage tries the first messages of a page in order, and returns them. Only another version of
 // its event may pass a message that failed. If that version is applied, the failed one is a
 // duplicate.
-func (w *Store[Tx]) tryPage(ctx context.Context, t *keyRun, page []*entry) (tried []*entry) {
+func (w *Store) tryPage(ctx context.Context, t *keyRun, page []*entry) (tried []*entry) {
 	if w.IsReserved(ctx, page[0].Row) {
-		page[0].Err, page[0].delay = errReserved, inboxstore.UpkeepInterval
+		page[0].Err, page[0].delay = errReserved, consumerstore.UpkeepInterval
 		return page[:1]
 	}
 	var failed []*entry // versions of one event
@@ -77,7 +77,7 @@ func (w *Store[Tx]) tryPage(ctx context.Context, t *keyRun, page []*entry) (trie
 				failed = append(failed, e)
 			} else if e.isApplied() {
 				for _, version := range failed {
-					version.Result = inboxstore.Result{Outcome: inboxstore.OutcomeDuplicate}
+					version.Result = Result{Outcome: OutcomeDuplicate}
 				}
 				failed = nil
 			}
@@ -89,7 +89,7 @@ func (w *Store[Tx]) tryPage(ctx context.Context, t *keyRun, page []*entry) (trie
 
 // tryRun tries the first entry, together with those that can share its set, and returns the entries
 // that have a result. It returns none if ctx has ended, or if the key gets no slot in time.
-func (w *Store[Tx]) tryRun(ctx context.Context, t *keyRun, page []*entry) []*entry {
+func (w *Store) tryRun(ctx context.Context, t *keyRun, page []*entry) []*entry {
 	if !t.permit.acquireSoon(ctx) {
 		return nil
 	}
@@ -113,7 +113,7 @@ func (w *Store[Tx]) tryRun(ctx context.Context, t *keyRun, page []*entry) []*ent
 	}
 	if w.config.Set <= 1 || first.IsAlone || len(page) == 1 {
 		first.Outcome, first.Err = t.attempt(ctx, first)
-		if first.Outcome == inboxstore.OutcomeApplied {
+		if first.Outcome == OutcomeApplied {
 			t.suspects--
 		}
 		return page[:1]
@@ -131,7 +131,7 @@ func (w *Store[Tx]) tryRun(ctx context.Context, t *keyRun, page []*entry) []*ent
 		e := page[n]
 		e.Result = r
 		if e.Err == handlertx.ErrGoexit {
-			e.Err, e.delay = w.inbox.HandlerFailed(e.message, e.Err), inboxstore.UpkeepInterval
+			e.Err, e.delay = w.inbox.HandlerFailed(e.message, e.Err), consumerstore.UpkeepInterval
 		}
 	}
 	return page[:len(results)]
@@ -148,7 +148,7 @@ func firstFailure(tried []*entry) (first *entry) {
 	for _, e := range tried {
 		isUnknown := first != nil && errors.Is(first.Err, ErrUnknownVersion)
 		switch {
-		case errors.Is(e.Err, ErrRowChanged), isUnknown && e.Outcome == inboxstore.OutcomeParked:
+		case errors.Is(e.Err, ErrRowChanged), isUnknown && e.Outcome == OutcomeParked:
 			return nil
 		case e.Err != nil && (first == nil || isUnknown && !errors.Is(e.Err, ErrUnknownVersion)):
 			first = e
@@ -158,6 +158,6 @@ func firstFailure(tried []*entry) (first *entry) {
 }
 
 // nextPageSize returns how many messages to list after a page of count messages.
-func (w *Store[Tx]) nextPageSize(count int) int {
+func (w *Store) nextPageSize(count int) int {
 	return max(minPage, min(16*count, max(maxPage, w.config.Set)))
 }

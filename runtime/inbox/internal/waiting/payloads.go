@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/sizing"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 )
 
@@ -14,14 +14,14 @@ const firstPageBytes = 256 << 10
 
 // maxPayload returns the largest payload that comes with a list of count messages, so that the
 // list has at most maxBytes, or less while lists fail.
-func (w *Store[Tx]) maxPayload(maxBytes, count int) int {
+func (w *Store) maxPayload(maxBytes, count int) int {
 	return max(1, w.lists.Share(maxBytes)/max(1, count))
 }
 
 // loadPage returns the first of a key's rows, as many as fit into maxBytes, with their payloads.
 // It stops before a row that has been deleted since the list, and so may return none. A key needs
 // its slot to load payloads, which limits the pages in memory.
-func (w *Store[Tx]) loadPage(
+func (w *Store) loadPage(
 	ctx context.Context, rows []*DeadMessage, maxBytes int, p *permit,
 ) ([]*DeadMessage, error) {
 	n := sizing.Fit(rows, maxBytes, func(d *DeadMessage) int { return len(d.Payload) + d.Omitted })
@@ -55,8 +55,8 @@ func (w *Store[Tx]) loadPage(
 }
 
 // readPayloads is the statement of the store's loader.
-func (w *Store[Tx]) readPayloads(ctx context.Context, numbers []int64) (map[int64][]byte, error) {
+func (w *Store) readPayloads(ctx context.Context, numbers []int64) (map[int64][]byte, error) {
 	r, err := dbcall.Do(ctx, w.db.ReadMessagePayloads,
-		inboxstore.WaitingMessagesParams{Numbers: numbers})
+		consumerstore.WaitingMessagesParams{Numbers: numbers})
 	return r.Payloads, err
 }

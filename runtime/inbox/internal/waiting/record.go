@@ -5,7 +5,8 @@ import (
 	"errors"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -13,7 +14,7 @@ import (
 // Record puts a message into the dead inbox. If limit is positive, it first counts a failure, and
 // stops there while the count is below limit. It reports whether the message is dead. For a
 // message that came from a row, it does nothing once an operator has changed that row.
-func (w *Store[Tx]) Record(
+func (w *Store) Record(
 	ctx context.Context, limit int, d DeadMessage, row *DeadMessage,
 ) (dead bool, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dbcall.Timeout)
@@ -31,9 +32,9 @@ func (w *Store[Tx]) Record(
 	if err != nil {
 		return false, err
 	}
-	_, err = w.db.InTx(ctx, inboxstore.InTxParams[Tx]{Run: func(tx Tx) error {
+	_, err = w.db.InTx(ctx, inboxstore.InTxParams[any]{Run: func(tx any) error {
 		if limit > 0 {
-			r, err := w.db.CountFailure(ctx, tx, inboxstore.CountFailureParams{
+			r, err := w.db.CountFailure(ctx, tx, consumerstore.CountFailureParams{
 				Consumer: w.consumer, Event: d.RecordID(), Version: d.Version,
 			})
 			d.Attempts = r.Attempts
@@ -50,7 +51,8 @@ func (w *Store[Tx]) Record(
 			return err
 		}
 		dead = true
-		_, err := w.db.AddDeadMessage(ctx, tx, inboxstore.AddDeadMessageParams{Dead: asStored(d)})
+		_, err := w.db.AddDeadMessage(ctx, tx,
+			consumerstore.AddDeadMessageParams{Dead: asStored(d)})
 		return err
 	}})
 	if dead {
@@ -63,7 +65,7 @@ func (w *Store[Tx]) Record(
 }
 
 // Resolve deletes dead messages whose events have been applied.
-func (w *Store[Tx]) Resolve(ctx context.Context, numbers ...int64) error {
+func (w *Store) Resolve(ctx context.Context, numbers ...int64) error {
 	_, err := dbcall.Do(ctx, w.db.DiscardDeadMessages, inboxstore.DiscardDeadMessagesParams{
 		Consumer: w.consumer, Numbers: numbers,
 	})
@@ -92,9 +94,11 @@ const sweepChunk = 1000
 
 // Sweep deletes dead messages whose events another delivery has applied. Each call continues where
 // the previous one stopped.
-func (w *Store[Tx]) Sweep(ctx context.Context) error {
+func (w *Store) Sweep(ctx context.Context) error {
 	r, err := dbcall.Do(ctx, w.db.CheckDeadMessages,
-		inboxstore.CheckDeadMessagesParams{Consumer: w.consumer, After: w.swept, Limit: sweepChunk})
+		consumerstore.CheckDeadMessagesParams{
+			Consumer: w.consumer, After: w.swept, Limit: sweepChunk,
+		})
 	if err != nil {
 		return err
 	}

@@ -7,9 +7,10 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/incoming"
 	"github.com/outboxgen/outboxgen/internal/runtime/received"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // A replay starts only if no earlier dead message of its key has Replays above 0. That covers
@@ -30,7 +31,7 @@ type replaySearch struct{ skips int }
 // RunReplays has the subscriber's Retrier run the requested replays. Without a subscriber, it runs
 // them itself, one key at a time, unless the consumer is paused. After an error it continues with
 // other keys, since the message may be the cause, and returns the first error.
-func (w *Store[Tx]) RunReplays(ctx context.Context) (first error) {
+func (w *Store) RunReplays(ctx context.Context) (first error) {
 	if r := w.holds.retrier.Load(); r != nil && r.config.Replay != nil &&
 		incoming.HasSubscriber(ctx) {
 		return nil
@@ -51,7 +52,7 @@ func (w *Store[Tx]) RunReplays(ctx context.Context) (first error) {
 
 // findReplays calls start with the first requested replay of each key, without its payload. It
 // also deletes the blocked messages whose events have been applied.
-func (w *Store[Tx]) findReplays(
+func (w *Store) findReplays(
 	ctx context.Context, s *replaySearch, start func(DeadMessage),
 ) (first error) {
 	if s.skips > 0 {
@@ -59,7 +60,7 @@ func (w *Store[Tx]) findReplays(
 		return nil
 	}
 	seen, queued := map[string]bool{}, 0
-	for p := (inboxstore.ReadWaitingParams{Consumer: w.consumer, Limit: minPage}); ; {
+	for p := (consumerstore.ReadWaitingParams{Consumer: w.consumer, Limit: minPage}); ; {
 		r, err := dbcall.Do(ctx, w.db.ReadWaiting, p)
 		if err != nil || len(r.Messages) == 0 {
 			s.skips = min(queued/queuedPerSkip, maxSkips)
@@ -82,7 +83,7 @@ func (w *Store[Tx]) findReplays(
 }
 
 // ofKey selects the dead messages of a key that follow a number.
-func (w *Store[Tx]) ofKey(key string, after int64) inboxstore.ListDeadMessagesParams {
+func (w *Store) ofKey(key string, after int64) inboxstore.ListDeadMessagesParams {
 	return inboxstore.ListDeadMessagesParams{
 		Filter: Filter{Filter: storage.Filter{Key: received.StoredKey(key)}, Consumer: w.consumer},
 		After:  after,
@@ -91,7 +92,7 @@ func (w *Store[Tx]) ofKey(key string, after int64) inboxstore.ListDeadMessagesPa
 
 // isHeldBack reports whether the replay of an earlier event of d's key has not succeeded. It looks
 // at the messages whose numbers are above checked.
-func (w *Store[Tx]) isHeldBack(ctx context.Context, d *DeadMessage, checked int64) (bool, error) {
+func (w *Store) isHeldBack(ctx context.Context, d *DeadMessage, checked int64) (bool, error) {
 	if d.Key == "" || checked >= d.Number-1 {
 		return false, nil
 	}
@@ -118,12 +119,12 @@ func (w *Store[Tx]) isHeldBack(ctx context.Context, d *DeadMessage, checked int6
 
 // markReplay begins the replay of a dead message, or leaves it to another process. It reports false
 // if another one has been faster.
-func (w *Store[Tx]) markReplay(
+func (w *Store) markReplay(
 	ctx context.Context, d DeadMessage, replaying bool, text string,
 ) (changed bool, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dbcall.Timeout)
 	defer cancel()
-	r, err := w.db.MarkReplay(ctx, inboxstore.MarkReplayParams{
+	r, err := w.db.MarkReplay(ctx, consumerstore.MarkReplayParams{
 		Consumer: d.Consumer, Event: d.ID, Version: d.Version, Replaying: replaying,
 		Error: errorAfterReplay(d, text),
 	})

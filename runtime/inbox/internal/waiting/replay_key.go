@@ -13,15 +13,16 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/incoming"
 	"github.com/outboxgen/outboxgen/internal/runtime/received"
 	"github.com/outboxgen/outboxgen/internal/runtime/sizing"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // keyReplay runs the requested replays of one key, a page at a time. It marks only the first
 // message of each page as begun, because that one holds back other processes from the rest.
-type keyReplay[Tx any] struct {
-	*Store[Tx]
+type keyReplay struct {
+	*Store
 	keyRun
 	first    DeadMessage
 	checked  int64 // the number up to which no message holds back a replay
@@ -35,17 +36,17 @@ type keyReplay[Tx any] struct {
 
 // replayKey runs the replays of a key from first on, until one does not succeed. Between turns it
 // calls yield, which lets other keys run and reports whether to continue.
-func (w *Store[Tx]) replayKey(
+func (w *Store) replayKey(
 	ctx context.Context, first DeadMessage, r *Retrier, p *permit, yield func() bool,
 ) error {
 	if common := env.From(ctx).Shared; common != nil {
 		common.InboxBusy.Add(1)
 		defer common.InboxBusy.Add(-1)
 	}
-	k := &keyReplay[Tx]{Store: w, first: first, limit: minPage}
+	k := &keyReplay{Store: w, first: first, limit: minPage}
 	k.slots, k.permit = r.places, p
 	k.try = func(ctx context.Context, m *outbox.Message, _ int) (Outcome, time.Duration, error) {
-		outcome, err := r.config.Replay(ctx, w.inbox.Handler, m)
+		outcome, err := r.config.Replay(ctx, m)
 		return outcome, 0, err
 	}
 	for began := time.Now(); ; {
@@ -62,7 +63,7 @@ func (w *Store[Tx]) replayKey(
 }
 
 // replayPage reports whether the key may have more messages to replay now.
-func (k *keyReplay[Tx]) replayPage(ctx context.Context) (more bool, _ error) {
+func (k *keyReplay) replayPage(ctx context.Context) (more bool, _ error) {
 	read, isLast, err := k.read(ctx)
 	if err != nil || len(read) == 0 {
 		return false, err
@@ -115,7 +116,7 @@ func (k *keyReplay[Tx]) replayPage(ctx context.Context) (more bool, _ error) {
 }
 
 // pageBytes returns the limit of the payloads of the next page.
-func (k *keyReplay[Tx]) pageBytes() int {
+func (k *keyReplay) pageBytes() int {
 	if k.hasTried {
 		return sizing.ReadBytes
 	}
@@ -128,7 +129,7 @@ func nextMark(d DeadMessage) string {
 }
 
 // begin marks a replay as begun, and reports false if another process has been faster.
-func (k *keyReplay[Tx]) begin(ctx context.Context, d DeadMessage, mark string) (bool, error) {
+func (k *keyReplay) begin(ctx context.Context, d DeadMessage, mark string) (bool, error) {
 	// As in markReplay, a shutdown must not leave it unknown whether the mark was written.
 	if k.lone.beginReplay(context.WithoutCancel(ctx), d.Number, errorAfterReplay(d, mark)) {
 		return true, nil
@@ -142,7 +143,7 @@ func (k *keyReplay[Tx]) begin(ctx context.Context, d DeadMessage, mark string) (
 // read returns a page of the key's dead messages that starts with a requested replay, and whether
 // the key has no others. It passes over messages that were not requested without their payloads.
 // The first page has none either, because each search finds a replay that is held back again.
-func (k *keyReplay[Tx]) read(ctx context.Context) (_ []DeadMessage, isLast bool, _ error) {
+func (k *keyReplay) read(ctx context.Context) (_ []DeadMessage, isLast bool, _ error) {
 	if !k.hasRead {
 		k.hasRead = true
 		if d, ok := k.lone.readReplay(ctx, k.first.Number); ok {
@@ -186,7 +187,7 @@ func (k *keyReplay[Tx]) read(ctx context.Context) (_ []DeadMessage, isLast bool,
 
 // runnable returns the requested replays among rows. It stops at a message that holds back the
 // rest, and reports whether it did.
-func (k *keyReplay[Tx]) runnable(
+func (k *keyReplay) runnable(
 	ctx context.Context, rows []DeadMessage,
 ) (requested []*DeadMessage, isCut bool, _ error) {
 	k.unknown = nil
@@ -214,7 +215,7 @@ func (k *keyReplay[Tx]) runnable(
 }
 
 // entries reads the events in rows. It stops at the first that it cannot accept, with the reason.
-func (k *keyReplay[Tx]) entries(ctx context.Context, rows []*DeadMessage) (page []*entry, _ error) {
+func (k *keyReplay) entries(ctx context.Context, rows []*DeadMessage) (page []*entry, _ error) {
 	for _, d := range rows {
 		m, err := k.reread(ctx, *d)
 		if err == nil && !k.inbox.AcceptsSource(m) {
@@ -231,7 +232,7 @@ func (k *keyReplay[Tx]) entries(ctx context.Context, rows []*DeadMessage) (page 
 }
 
 // settle saves the results of a page, and reports whether later replays of the key may start.
-func (k *keyReplay[Tx]) settle(ctx context.Context, tried []*entry) (more bool, all error) {
+func (k *keyReplay) settle(ctx context.Context, tried []*entry) (more bool, all error) {
 	saving, cancel := context.WithTimeout(context.WithoutCancel(ctx), dbcall.Timeout)
 	defer cancel()
 	var applied []int64
@@ -243,7 +244,7 @@ func (k *keyReplay[Tx]) settle(ctx context.Context, tried []*entry) (more bool, 
 			for _, version := range k.versionsOf(e) {
 				applied = append(applied, version.Number)
 			}
-		case e.Outcome == inboxstore.OutcomeIgnored:
+		case e.Outcome == OutcomeIgnored:
 			all = errors.Join(all, k.withdraw(saving, e.Row))
 		case e.Err != nil:
 			more = false
@@ -264,18 +265,18 @@ func (k *keyReplay[Tx]) settle(ctx context.Context, tried []*entry) (more bool, 
 
 // withdraw ends the replay of a version that the consumer ignores, so that later replays of its key
 // can start. The message stays parked, since another release may handle it.
-func (k *keyReplay[Tx]) withdraw(ctx context.Context, d *DeadMessage) error {
+func (k *keyReplay) withdraw(ctx context.Context, d *DeadMessage) error {
 	if _, err := k.markReplay(ctx, *d, true, d.Error); err != nil { // restores its error
 		return err
 	}
 	_, err := k.db.ParkWaitingMessages(ctx,
-		inboxstore.WaitingMessagesParams{Numbers: []int64{d.Number}})
+		consumerstore.WaitingMessagesParams{Numbers: []int64{d.Number}})
 	return err
 }
 
 // settleFailure parks a message again if it is to blame, and otherwise leaves its replay to a later
 // search or another process. A replay has no due time, so a message that snoozes is parked too.
-func (k *keyReplay[Tx]) settleFailure(ctx context.Context, e *entry, isMarked bool) (err error) {
+func (k *keyReplay) settleFailure(ctx context.Context, e *entry, isMarked bool) (err error) {
 	d := *e.Row
 	costsAttempt, cause := k.inbox.Blame(ctx, e.Err)
 	if !costsAttempt && !delivery.IsSnooze(cause) {
@@ -306,7 +307,7 @@ func (k *keyReplay[Tx]) settleFailure(ctx context.Context, e *entry, isMarked bo
 }
 
 // versionsOf returns the unknown versions of e's event in the page.
-func (k *keyReplay[Tx]) versionsOf(e *entry) (all []*DeadMessage) {
+func (k *keyReplay) versionsOf(e *entry) (all []*DeadMessage) {
 	for _, d := range k.unknown {
 		if d.RecordID() == e.Row.RecordID() {
 			all = append(all, d)

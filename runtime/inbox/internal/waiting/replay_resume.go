@@ -5,10 +5,10 @@ import (
 	"sync"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/received"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // replays is the state that Upkeep keeps between calls.
@@ -30,7 +30,7 @@ func isReplay(d DeadMessage) bool {
 
 // ResumeReplays runs replays again whose process has died. It acts when it finds one for the second
 // time, so that a live process has had time to claim the event.
-func (w *Store[Tx]) ResumeReplays(ctx context.Context) error {
+func (w *Store) ResumeReplays(ctx context.Context) error {
 	state := &w.replays
 	// The search reads all dead messages, so it is rarer if they exceed one chunk of sweep.
 	state.unscanned++
@@ -75,7 +75,7 @@ func (w *Store[Tx]) ResumeReplays(ctx context.Context) error {
 // requestAgain marks an interrupted replay as pending, unless a process is still running it. A
 // replay that waits for a connection has no claim, and so looks interrupted to other processes.
 // That wrong guess is safe, since claims exclude each other and endReplay clears the request.
-func (w *Store[Tx]) requestAgain(ctx context.Context, d DeadMessage) (changed bool, _ error) {
+func (w *Store) requestAgain(ctx context.Context, d DeadMessage) (changed bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, dbcall.Timeout)
 	defer cancel()
 	r, err := w.db.ListDeadMessages(ctx, inboxstore.ListDeadMessagesParams{
@@ -104,7 +104,7 @@ func (w *Store[Tx]) requestAgain(ctx context.Context, d DeadMessage) (changed bo
 }
 
 // currentRow reads d's row again, without its payload. It returns nil if the row has been deleted.
-func (w *Store[Tx]) currentRow(ctx context.Context, d DeadMessage) (*DeadMessage, error) {
+func (w *Store) currentRow(ctx context.Context, d DeadMessage) (*DeadMessage, error) {
 	p := w.ofKey(d.Key, d.Number-1)
 	p.Limit = 1
 	r, err := dbcall.Do(ctx, w.db.ListDeadMessages, p)
@@ -116,7 +116,7 @@ func (w *Store[Tx]) currentRow(ctx context.Context, d DeadMessage) (*DeadMessage
 
 // endReplay clears the request for a replay whose failure has been recorded, so that the replay
 // does not repeat for ever. It keeps a request that a command has made since d was read.
-func (w *Store[Tx]) endReplay(ctx context.Context, d DeadMessage) error {
+func (w *Store) endReplay(ctx context.Context, d DeadMessage) error {
 	ctx = context.WithoutCancel(ctx)
 	now, err := w.currentRow(ctx, d)
 	if now == nil || !now.Replaying || now.Replays != d.Replays {
@@ -137,7 +137,7 @@ func (w *Store[Tx]) endReplay(ctx context.Context, d DeadMessage) error {
 // undoStart requests d's replay again and restores its error, so that the start does not count as a
 // crash. A command or requestAgain may have repeated the request already. The row can then be
 // changed only by taking it again.
-func (w *Store[Tx]) undoStart(ctx context.Context, d DeadMessage) error {
+func (w *Store) undoStart(ctx context.Context, d DeadMessage) error {
 	ctx = context.WithoutCancel(ctx)
 	const maxTakes = 3
 	for takes := 0; ; takes++ {

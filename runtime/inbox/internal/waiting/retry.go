@@ -8,7 +8,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/sizing"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -22,7 +22,7 @@ const (
 type attemptFunc = func(context.Context, *outbox.Message, int) (Outcome, time.Duration, error)
 
 // retryHold takes a due hold and retries its messages until one fails, which it returns.
-func (w *Store[Tx]) retryHold(
+func (w *Store) retryHold(
 	ctx context.Context, h Hold, r *Retrier, p *permit,
 ) (*entry, error) {
 	if !w.holds.readsReservations.Load() {
@@ -75,7 +75,7 @@ func (w *Store[Tx]) retryHold(
 	return stuck, err
 }
 
-func (w *Store[Tx]) takeHold(
+func (w *Store) takeHold(
 	ctx context.Context, h *Hold, p *permit,
 ) (rows []DeadMessage, err error) {
 	if taken, ok := w.lone.take(ctx, h.ID); ok {
@@ -87,7 +87,7 @@ func (w *Store[Tx]) takeHold(
 	}
 	ctx, cancel := context.WithTimeout(ctx, dbcall.Timeout)
 	defer cancel()
-	err = w.withHold(ctx, *h, func(tx Tx, locked Hold) (err error) {
+	err = w.withHold(ctx, *h, func(tx any, locked Hold) (err error) {
 		*h = locked
 		if h.Head == 0 || !h.Due {
 			return errNoChange
@@ -102,7 +102,7 @@ func (w *Store[Tx]) takeHold(
 // readWaiting returns the events in the rows that loadPage selects, as this release decodes them.
 // It stops before a message that cannot be decoded, unless that message is the first, which then
 // is the whole page.
-func (w *Store[Tx]) readWaiting(
+func (w *Store) readWaiting(
 	ctx context.Context, h Hold, listed []DeadMessage, maxBytes int, p *permit,
 ) ([]*entry, error) {
 	rows := make([]*DeadMessage, len(listed))
@@ -137,10 +137,10 @@ func (w *Store[Tx]) readWaiting(
 
 // settleHold saves the results of a page. If limit is positive, it keeps the hold and returns up to
 // that many further messages. Otherwise the hold becomes due when stuck is, or at once.
-func (w *Store[Tx]) settleHold(
+func (w *Store) settleHold(
 	ctx context.Context, h Hold, tried []*entry, stuck *entry, limit int,
 ) (rows []DeadMessage, err error) {
-	var change inboxstore.ChangeHeldParams
+	var change consumerstore.ChangeHeldParams
 	var head int64 // the first message that remains
 	for _, e := range tried {
 		if e.Err == nil {
@@ -157,7 +157,7 @@ func (w *Store[Tx]) settleHold(
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dbcall.Timeout)
 	defer cancel()
-	err = w.withHold(ctx, h, func(tx Tx, h Hold) error {
+	err = w.withHold(ctx, h, func(tx any, h Hold) error {
 		if h.Head == 0 {
 			return errNoChange
 		}
@@ -179,7 +179,7 @@ func (w *Store[Tx]) settleHold(
 			err = w.postpone(ctx, tx, &h, stuck.delay)
 			if err == nil && h.Head != head { // an operator has removed the message
 				h.Failures = 0
-				_, err = w.db.SaveHold(ctx, tx, inboxstore.SaveHoldParams{Hold: h})
+				_, err = w.db.SaveHold(ctx, tx, consumerstore.SaveHoldParams{Hold: h})
 			}
 		}
 		return err

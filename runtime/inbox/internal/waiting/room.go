@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 )
 
 // maxStreak is how many keys a process holds in a row, without applying any event, before it
@@ -23,18 +23,18 @@ var (
 
 // survey is the state of a consumer across its replicas.
 type survey struct {
-	inboxstore.MeasureHoldsResult
+	consumerstore.MeasureHoldsResult
 	mixed bool
 }
 
-func (w *Store[Tx]) survey(ctx context.Context) (s survey, err error) {
+func (w *Store) survey(ctx context.Context) (s survey, err error) {
 	if w.holds.support.Load() == unsupported { // Upkeep probes again
 		return s, errNoHolds
 	}
 	s.mixed, err = w.inbox.HoldsIgnored(ctx)
 	if err == nil {
 		s.MeasureHoldsResult, err = w.db.MeasureHolds(ctx,
-			inboxstore.HoldsParams{Consumer: w.consumer})
+			consumerstore.HoldsParams{Consumer: w.consumer})
 	}
 	return s, err
 }
@@ -67,7 +67,7 @@ func (r *Retrier) reserve(ctx context.Context, all []DeadMessage) (g grant, err 
 		return g, ctx.Err()
 	}
 	defer func() { <-m.lock }()
-	if time.Since(m.surveyed) > inboxstore.UpkeepInterval ||
+	if time.Since(m.surveyed) > consumerstore.UpkeepInterval ||
 		m.added.messages > limit.MaxMessages/20 || m.added.bytes > limit.MaxBytes/20 {
 		if m.found, err = r.store.survey(ctx); err != nil {
 			return g, err

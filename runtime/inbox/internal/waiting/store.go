@@ -8,27 +8,26 @@ import (
 	"iter"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/sizing"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // The store's most common types have the same names here as in package inbox.
 type (
-	Claim       = inboxstore.Claim
+	Claim       = consumerstore.Claim
 	DeadMessage = inboxstore.DeadMessage
 	Filter      = inboxstore.Filter
-	Handler     = inboxstore.Handler
-	Hold        = inboxstore.Hold
-	Outcome     = inboxstore.Outcome
+	Hold        = consumerstore.Hold
 )
 
 // Store manages the stored messages of one consumer. It is safe for concurrent use, except that
 // RunReplays, Sweep and ResumeReplays must be called one at a time.
-type Store[Tx any] struct {
+type Store struct {
 	consumer  string
-	db        inboxstore.Store[Tx]
-	config    *inboxstore.Config
+	db        consumerstore.Store
+	config    *Config
 	scheduler *schedule.Scheduler
 	inbox     Inbox
 
@@ -36,30 +35,30 @@ type Store[Tx any] struct {
 	payloads *sizing.Loader[int64]
 
 	holds   holds
-	lone    *lone[Tx] // nil if a wrapper of the store hides its statements
+	lone    *lone // nil if the store lacks those statements
 	dead    deadSearch
 	replays replays
 	swept   int64 // the last dead message that Sweep checked
 }
 
 // New returns a consumer's Store. The configuration may change until messages are handled.
-func New[Tx any](
-	consumer string, db inboxstore.Store[Tx], config *inboxstore.Config,
+func New(
+	consumer string, db consumerstore.Store, many consumerstore.LoneMessages, config *Config,
 	scheduler *schedule.Scheduler, inbox Inbox,
-) *Store[Tx] {
-	w := &Store[Tx]{consumer: consumer, db: db, config: config, scheduler: scheduler, inbox: inbox}
+) *Store {
+	w := &Store{consumer: consumer, db: db, config: config, scheduler: scheduler, inbox: inbox}
 	w.payloads = sizing.NewLoader(w.readPayloads)
-	w.lone = newLone(w)
+	w.lone = newLone(w, many)
 	return w
 }
 
 // Inbox is the path from a message to its handler. It holds functions, so that inbox.Inbox need
 // not export methods for this package.
 type Inbox struct {
-	// Handler is the inbox without a program's wrappers.
-	Handler Handler
+	// Handle is the inbox without a program's wrappers.
+	Handle HandleFunc
 	// HandleRun is inbox.HandleRun.
-	HandleRun func(context.Context, iter.Seq[Attempt]) []inboxstore.Result
+	HandleRun func(context.Context, iter.Seq[Attempt]) []Result
 
 	// Handles reports whether the consumer handles any version of an event.
 	Handles func(event string) bool

@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/incoming"
 	"github.com/outboxgen/outboxgen/internal/runtime/received"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -36,7 +37,7 @@ func storable(m outbox.Message, isBlocking bool) outbox.Message {
 	key := received.StoredKey(m.Key)
 	fits := key == m.Key && o.Received == nil
 	clean := func(s string) string {
-		text := storage.Text(s)
+		text := eventstore.Text(s)
 		fits = fits && text == s
 		return text
 	}
@@ -74,7 +75,7 @@ const eventHeader = "outboxgen-event"
 
 // withOwnRow returns d in a form that does not replace another dead replay of its event, or a
 // waiting message. A waiting replay shares no row, since it has its own place in its key.
-func (w *Store[Tx]) withOwnRow(ctx context.Context, d DeadMessage) (DeadMessage, error) {
+func (w *Store) withOwnRow(ctx context.Context, d DeadMessage) (DeadMessage, error) {
 	if d.RecordID() == d.ID {
 		return d, nil
 	}
@@ -107,13 +108,13 @@ func eventOf(d DeadMessage) *outbox.Message {
 	return &d.Message
 }
 
-func (w *Store[Tx]) newReader() incoming.Reader {
-	return incoming.New(w.config.Topics, w.config.Formats, w.config.Catalogue.Types)
+func (w *Store) newReader() incoming.Reader {
+	return w.config.NewReader()
 }
 
 // reread returns the event in a dead message. Another system's message is read again from its
 // original, so that a corrected catalogue takes effect.
-func (w *Store[Tx]) reread(ctx context.Context, d DeadMessage) (*outbox.Message, error) {
+func (w *Store) reread(ctx context.Context, d DeadMessage) (*outbox.Message, error) {
 	r := w.newReader()
 	if incoming.HoldsBody(&d.Message, d.Error) {
 		return r.RereadBody(ctx, eventOf(d))

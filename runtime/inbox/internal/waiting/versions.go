@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -20,19 +20,19 @@ var ErrVersionParked = errors.New("another version of the event is parked")
 const MaxVersions = 100
 
 // IsUnknownVersion reports whether this release handles only other versions of m's event.
-func (w *Store[Tx]) IsUnknownVersion(m *outbox.Message) bool {
+func (w *Store) IsUnknownVersion(m *outbox.Message) bool {
 	return w.inbox.Handles(m.Type) && !w.inbox.HandlesVersion(m)
 }
 
 // IgnoresStored reports whether PolicyIgnore applies to a stored message in an unknown version. It
 // does not if a handler has failed on the message, since another release then knows the version.
-func (w *Store[Tx]) IgnoresStored(p Pass) bool {
-	return w.config.Unknown == inboxstore.PolicyIgnore && p.Row != nil && p.Row.Attempts == 0 &&
+func (w *Store) IgnoresStored(p Pass) bool {
+	return w.config.IgnoresUnknown && p.Row != nil && p.Row.Attempts == 0 &&
 		!(p.IsReplay && p.Row.Blocking)
 }
 
 // otherVersion returns another stored version of m's event that matches, or nil.
-func (w *Store[Tx]) otherVersion(
+func (w *Store) otherVersion(
 	ctx context.Context, m *outbox.Message, matches func(*DeadMessage) bool,
 ) (*DeadMessage, error) {
 	r, err := dbcall.Do(ctx, w.db.ListDeadMessages, inboxstore.ListDeadMessagesParams{
@@ -48,17 +48,17 @@ func (w *Store[Tx]) otherVersion(
 
 // FollowsParkedVersion reports whether another version of m's event is parked. If the lookup fails,
 // m's next attempt repeats it.
-func (w *Store[Tx]) FollowsParkedVersion(ctx context.Context, m *outbox.Message) bool {
+func (w *Store) FollowsParkedVersion(ctx context.Context, m *outbox.Message) bool {
 	parked, _ := w.otherVersion(ctx, m, func(d *DeadMessage) bool { return !d.Blocking })
 	return parked != nil
 }
 
 // WasGivenUp reports whether m's event was parked in another version, for a reason that holds for m
 // too. Versions can reach the database at different times, so a command may have found only one.
-func (w *Store[Tx]) WasGivenUp(ctx context.Context, m *outbox.Message) bool {
+func (w *Store) WasGivenUp(ctx context.Context, m *outbox.Message) bool {
 	parked, _ := w.otherVersion(ctx, m, func(d *DeadMessage) bool {
 		if w.IsUnknownVersion(&d.Message) {
-			return !d.Blocking && w.config.Unknown != inboxstore.PolicyPark
+			return !d.Blocking && !w.config.ParksUnknown
 		}
 		return !d.Blocking && d.Attempts > 0
 	})
@@ -66,7 +66,7 @@ func (w *Store[Tx]) WasGivenUp(ctx context.Context, m *outbox.Message) bool {
 }
 
 // knownVersion returns the stored version that this release replays in d's place, or nil.
-func (w *Store[Tx]) knownVersion(ctx context.Context, d *DeadMessage) (*DeadMessage, error) {
+func (w *Store) knownVersion(ctx context.Context, d *DeadMessage) (*DeadMessage, error) {
 	if !w.IsUnknownVersion(&d.Message) {
 		return nil, nil
 	}

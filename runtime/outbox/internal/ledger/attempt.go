@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 )
 
@@ -284,7 +284,7 @@ func (l *Ledger) applyAnswer(e *Event, o Outcome) {
 }
 
 // deadVerdict returns how an event is settled that the relay gives up on.
-func deadVerdict(i *storage.Item) Verdict {
+func deadVerdict(i *eventstore.Item) Verdict {
 	if i.Policy.Strict && i.OrderingKey() != "" {
 		return Blocking
 	}

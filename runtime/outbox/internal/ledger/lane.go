@@ -4,19 +4,19 @@ import (
 	"math"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // Event is an event in flight.
 type Event struct {
-	*storage.Item
+	*eventstore.Item
 	Verdict Verdict
 	Err     error
 	Delay   time.Duration // until it is tried again; 0: computed from its attempts
 
 	// item is what Item points to. It is a copy, because a pointer into the result of a read would
 	// keep all of that read's payloads in memory.
-	item storage.Item
+	item eventstore.Item
 
 	lane     *lane
 	bytes    int  // of its payload, as far as Ledger.bytes counts it
@@ -42,7 +42,7 @@ const (
 func (v Verdict) stays() bool { return v == Retried || v == Blocking || v == Untried }
 
 // Ownership returns the ownership of the event's shard when the event was read.
-func (e *Event) Ownership() storage.Ownership { return e.lane.shard.Ownership }
+func (e *Event) Ownership() eventstore.Ownership { return e.lane.shard.Ownership }
 
 // Spent returns the number of the event's attempts, including the current one.
 func (e *Event) Spent() int32 {
@@ -84,7 +84,7 @@ func (l *lane) skips() bool { return l != nil && (l.head != 0 || l.topicIsDown |
 
 // heads reports whether i is the head that holds the lane, is due, and no event was skipped after
 // it.
-func (l *lane) heads(i *storage.Item) bool {
+func (l *lane) heads(i *eventstore.Item) bool {
 	return l != nil && l.head == i.Seq && l.next == 0 && !i.NotDue
 }
 

@@ -3,20 +3,20 @@ package ledger
 import (
 	"errors"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 var errUnfinished = errors.New("the relay ended during the last attempt, as during those before")
 
 // PoisonCandidates returns those items that a vanished relay may have had in flight. Their attempts
 // must be charged before they are made. Resumed says that the items come from a read of keys.
-func (l *Ledger) PoisonCandidates(items []storage.Item, resumed bool) []*storage.Item {
+func (l *Ledger) PoisonCandidates(items []eventstore.Item, resumed bool) []*eventstore.Item {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.anyCandidate() {
 		return nil
 	}
-	var out []*storage.Item
+	var out []*eventstore.Item
 	waiting := map[string]bool{}
 	for n := range items {
 		i := &items[n]
@@ -31,7 +31,7 @@ func (l *Ledger) PoisonCandidates(items []storage.Item, resumed bool) []*storage
 	return out
 }
 
-func (l *Ledger) isCandidate(i *storage.Item, resumed bool) bool {
+func (l *Ledger) isCandidate(i *eventstore.Item, resumed bool) bool {
 	s := l.shards[i.Shard]
 	if s == nil || s.candidates <= 0 || i.Seq > s.lastCandidate || i.Interrupted || i.NotDue ||
 		s.flight[i.Seq] != nil {
@@ -56,7 +56,7 @@ func (l *Ledger) anyCandidate() bool {
 
 // foregone returns how an event is settled that is not to be published at all; ok is false for all
 // others.
-func (l *Ledger) foregone(i *storage.Item, charged bool) (v Verdict, err error, ok bool) {
+func (l *Ledger) foregone(i *eventstore.Item, charged bool) (v Verdict, err error, ok bool) {
 	if i.Policy.Discarded {
 		return Discarded, nil, true
 	}
@@ -69,7 +69,7 @@ func (l *Ledger) foregone(i *storage.Item, charged bool) (v Verdict, err error, 
 }
 
 // spentAll reports whether an event has had as many attempts as it may have.
-func (l *Ledger) spentAll(i *storage.Item, attempts int32) bool {
+func (l *Ledger) spentAll(i *eventstore.Item, attempts int32) bool {
 	most := l.MaxAttempts
 	if i.Policy.MaxAttempts != 0 {
 		most = i.Policy.MaxAttempts
@@ -77,4 +77,4 @@ func (l *Ledger) spentAll(i *storage.Item, attempts int32) bool {
 	return most > 0 && attempts >= most
 }
 
-func (l *Ledger) mayInsist(i *storage.Item) bool { return l.MayInsist != nil && l.MayInsist(i) }
+func (l *Ledger) mayInsist(i *eventstore.Item) bool { return l.MayInsist != nil && l.MayInsist(i) }

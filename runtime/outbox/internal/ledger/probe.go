@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // extraInterval separates extra probes. Their two kinds take turns, and a sweep finds one of each.
@@ -76,7 +76,7 @@ func (t *topic) chooseProbe(now time.Time) {
 
 // prefers reports whether i should be kept although the topic is full: it has waited longer than
 // the events in memory, or is a better probe. A silent topic first works off a long queue.
-func (t *topic) prefers(s *shard, i *storage.Item) bool {
+func (t *topic) prefers(s *shard, i *eventstore.Item) bool {
 	if s.lanes[i.OrderingKey()] != nil || !t.isOpen() && len(t.ready) > 2*breakerWaiting {
 		return false
 	}

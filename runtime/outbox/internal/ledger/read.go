@@ -5,7 +5,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 const (
@@ -19,8 +19,8 @@ const (
 
 // Plan has the parameters of one cycle of reads.
 type Plan struct {
-	Reads []storage.ShardRead
-	Due   []storage.ShardRead // up to the highest seq seen
+	Reads []eventstore.ShardRead
+	Due   []eventstore.ShardRead // up to the highest seq seen
 	Known []int64
 	Bytes int // limit of the payloads that come with the read of each shard
 	At    time.Time
@@ -62,8 +62,8 @@ func (l *Ledger) Plan(now time.Time) (p Plan, ok bool) {
 			limit = max(idleLimit, min(half/busy, p.Bytes/max(1, s.recent), maxReadLimit))
 		}
 		p.Reads = append(p.Reads,
-			storage.ShardRead{Shard: s.Shard, After: s.readFrom, Limit: limit})
-		p.Due = append(p.Due, storage.ShardRead{
+			eventstore.ShardRead{Shard: s.Shard, After: s.readFrom, Limit: limit})
+		p.Due = append(p.Due, eventstore.ShardRead{
 			Shard: s.Shard, After: s.top, Limit: l.room(len(p.shards), idleLimit),
 		})
 		p.Known = s.known(p.Known)
@@ -149,7 +149,7 @@ func (l *Ledger) NoteIssued(seq int64) {
 
 // WatermarkWanted returns the highest seq that was issued or seen, in read or before, and whether
 // the store must be asked for the watermark after this read.
-func (l *Ledger) WatermarkWanted(read []storage.Item) (seen int64, wanted bool) {
+func (l *Ledger) WatermarkWanted(read []eventstore.Item) (seen int64, wanted bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	seen = l.issued
@@ -175,7 +175,7 @@ func (l *Ledger) WatermarkMoving(target int64) bool {
 // before these. It then returns false if the read began behind them: its items may include their
 // successors. If many transactions end late, one after the other, the reads soon begin early
 // enough, so that they do not delay the events of others.
-func (l *Ledger) SetWatermark(p *Plan, r storage.WatermarkResult) (usable bool) {
+func (l *Ledger) SetWatermark(p *Plan, r eventstore.WatermarkResult) (usable bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.watermark, l.watching = max(l.watermark, r.Seq), r.Watching
@@ -186,21 +186,21 @@ func (l *Ledger) SetWatermark(p *Plan, r storage.WatermarkResult) (usable bool) 
 		s.readFrom = min(s.readFrom, r.LateAfter)
 	}
 	p.watermark = min(p.watermark, r.LateAfter)
-	return !slices.ContainsFunc(p.Reads, func(read storage.ShardRead) bool {
+	return !slices.ContainsFunc(p.Reads, func(read eventstore.ShardRead) bool {
 		return read.After > r.LateAfter
 	})
 }
 
 // Accept puts the items of a read of p in flight, or skips them. Items of one shard are adjacent
 // and ascending. Events in charged have had their attempt counted already.
-func (l *Ledger) Accept(p Plan, read storage.ReadResult, charged map[int64]bool) {
+func (l *Ledger) Accept(p Plan, read eventstore.ReadResult, charged map[int64]bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
 	items := read.Items
 	ends := read.Ends
 	if ends == nil {
-		ends = make([]storage.ReadEnd, len(p.shards))
+		ends = make([]eventstore.ReadEnd, len(p.shards))
 	}
 
 	for i, s := range p.shards {
@@ -221,7 +221,7 @@ func (l *Ledger) Accept(p Plan, read storage.ReadResult, charged map[int64]bool)
 }
 
 // acceptItem puts an event in flight, unless it already is, or is not due, or its key is held.
-func (l *Ledger) acceptItem(s *shard, i *storage.Item, charged bool, now time.Time) {
+func (l *Ledger) acceptItem(s *shard, i *eventstore.Item, charged bool, now time.Time) {
 	if s.flight[i.Seq] != nil {
 		return
 	}
@@ -250,7 +250,7 @@ func (l *Ledger) full(topic string, now time.Time) bool {
 
 // putInFlight adds an event to the end of its lane. It returns false if the event has to be read
 // again, once the events before it are settled.
-func (l *Ledger) putInFlight(lane *lane, i *storage.Item, charged bool) bool {
+func (l *Ledger) putInFlight(lane *lane, i *eventstore.Item, charged bool) bool {
 	v, err, foregone := l.foregone(i, charged)
 	if v == Blocking && foregone && lane.inFlight > 0 {
 		lane.skip(i.Seq)
@@ -293,7 +293,7 @@ func (l *Ledger) forgo(e *Event, v Verdict, err error) {
 // AcceptDue puts the items of a read of due events in flight: the heads of held lanes, and events
 // without a key. It returns the number of events that can be published.
 func (l *Ledger) AcceptDue(
-	p Plan, items []storage.Item, charged map[int64]bool,
+	p Plan, items []eventstore.Item, charged map[int64]bool,
 ) (accepted int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

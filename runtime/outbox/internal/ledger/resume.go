@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 const (
@@ -21,7 +21,7 @@ const (
 
 // Resumption is a read of keys that are no longer held.
 type Resumption struct {
-	Keys  []storage.KeyRead
+	Keys  []eventstore.KeyRead
 	Bytes int     // limit of the payloads that come with the read of each key
 	lanes []*lane // of the keys
 }
@@ -65,7 +65,7 @@ func (l *Ledger) resumeFrom(queue []*lane, r *Resumption) []*lane {
 				limit = 1
 			}
 			r.lanes = append(r.lanes, lane)
-			r.Keys = append(r.Keys, storage.KeyRead{
+			r.Keys = append(r.Keys, eventstore.KeyRead{
 				Shard: s.Shard, Key: lane.key, From: lane.next, To: s.top, Limit: limit,
 			})
 			rest = append(rest, lane) // until AcceptResumed has read all of it
@@ -78,7 +78,7 @@ func (l *Ledger) resumeFrom(queue []*lane, r *Resumption) []*lane {
 // AcceptResumed puts the items of a read of keys in flight. Items of one key are adjacent and
 // ascending.
 func (l *Ledger) AcceptResumed(
-	r Resumption, items []storage.Item, charged map[int64]bool, now time.Time,
+	r Resumption, items []eventstore.Item, charged map[int64]bool, now time.Time,
 ) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -95,7 +95,7 @@ func (l *Ledger) AcceptResumed(
 }
 
 func (l *Ledger) resumeLane(
-	lane *lane, items []storage.Item, more bool, charged map[int64]bool, now time.Time,
+	lane *lane, items []eventstore.Item, more bool, charged map[int64]bool, now time.Time,
 ) {
 	lane.recheck = false
 	for n := range items {

@@ -1,10 +1,10 @@
 package ledger
 
-import "github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+import "github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 
 // shard is the state of an owned shard: how far it has been read, and the lanes of its keys.
 type shard struct {
-	storage.Ownership
+	eventstore.Ownership
 	readFrom int64 // the next read begins after this seq
 	top      int64 // the highest seq seen
 	sweepTo  int64 // until the reads have passed this seq, they are a sweep and need no payloads
@@ -28,7 +28,7 @@ type shard struct {
 	candidates    int // how many are left to charge
 }
 
-func newShard(o storage.Ownership) *shard {
+func newShard(o eventstore.Ownership) *shard {
 	return &shard{
 		Ownership: o,
 		flight:    map[int64]*Event{}, skipped: map[int64]struct{}{},
@@ -52,7 +52,9 @@ func (s *shard) known(seqs []int64) []int64 {
 }
 
 // cover moves readFrom as far as the read has covered the shard, but not above the watermark.
-func (s *shard) cover(p Plan, read storage.ShardRead, items []storage.Item, end storage.ReadEnd) {
+func (s *shard) cover(
+	p Plan, read eventstore.ShardRead, items []eventstore.Item, end eventstore.ReadEnd,
+) {
 	last := s.top
 	if len(items) > 0 {
 		s.recent = 0
@@ -62,8 +64,8 @@ func (s *shard) cover(p Plan, read storage.ShardRead, items []storage.Item, end 
 		s.top = max(s.top, items[i].Seq)
 		last = items[i].Seq
 	}
-	if end == (storage.ReadEnd{}) { // the shard was read by itself
-		end = storage.ReadEnd{Seq: last, More: len(items) >= read.Limit}
+	if end == (eventstore.ReadEnd{}) { // the shard was read by itself
+		end = eventstore.ReadEnd{Seq: last, More: len(items) >= read.Limit}
 	}
 	s.busy = end.More
 	covered := end.Seq
@@ -106,7 +108,7 @@ func (s *shard) laneOf(key string) *lane {
 func newLane(s *shard, key string) *lane { return &lane{shard: s, key: key} }
 
 // admit reports whether an event can be published now. If not, its lane notes that it was skipped.
-func (s *shard) admit(i *storage.Item, full bool) bool {
+func (s *shard) admit(i *eventstore.Item, full bool) bool {
 	key := i.OrderingKey()
 	if key == "" {
 		return !i.NotDue && !full

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // Producers and relays of different releases rely on these limits, so they must not change.
@@ -56,14 +56,14 @@ type watermark struct {
 	markedAt time.Time
 }
 
-// Watermark implements storage.Store.Watermark without any view of other sessions.
+// Watermark implements eventstore.Relay.Watermark without any view of other sessions.
 //
 // A dirty read finds uncommitted events, but not a seq whose INSERT has yet to write its row. The
 // producer covers that case: either its INSERT ends within SlowInsert, so that the row exists
 // markWait after a higher seq was seen, or it commits a report together with the event.
 func (s Source) Watermark(
-	ctx context.Context, p storage.WatermarkParams,
-) (storage.WatermarkResult, error) {
+	ctx context.Context, p eventstore.WatermarkParams,
+) (eventstore.WatermarkResult, error) {
 	w, _ := p.State.(watermark)
 	if s.Now().Sub(w.markedAt) >= markWait {
 		more, err := s.advance(ctx, &w)
@@ -72,23 +72,23 @@ func (s Source) Watermark(
 			w.mark, w.markedAt = max(w.mark, p.Seen, w.seq), s.Now()
 		}
 		if err != nil {
-			return storage.WatermarkResult{}, err
+			return eventstore.WatermarkResult{}, err
 		}
 	}
 	committed, slow, err := s.Late(ctx, w.open)
 	if err != nil {
-		return storage.WatermarkResult{}, err
+		return eventstore.WatermarkResult{}, err
 	}
 	inBulk, err := s.lateInBulk(ctx, &w.bulk, p.Read)
 	if err != nil {
-		return storage.WatermarkResult{}, err
+		return eventstore.WatermarkResult{}, err
 	}
 	slices.Sort(committed)
 	slices.Sort(slow)
 	late := slices.Concat(without(slow, w.slow), committed, inBulk)
 	w.open, w.slow = without(w.open, committed), slow
 	// A report can appear at any time, so every read must be followed by a call.
-	result := storage.WatermarkResult{Seq: w.seq, Watching: true, State: w}
+	result := eventstore.WatermarkResult{Seq: w.seq, Watching: true, State: w}
 	if len(late) > 0 {
 		result.Late, result.LateAfter = true, slices.Min(late)-1
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 const (
@@ -41,7 +41,7 @@ var seed = maphash.MakeSeed()
 func byHash(a, b hashedRow) int { return cmp.Compare(a.hash, b.hash) }
 
 // probes returns the seqs to check after a read, or false if there are more than limit.
-func (b bulk) probes(read *storage.ReadResult, limit int) (seqs []int64, ok bool) {
+func (b bulk) probes(read *eventstore.ReadResult, limit int) (seqs []int64, ok bool) {
 	if read == nil {
 		return nil, false
 	}
@@ -95,7 +95,7 @@ func (s Source) nextReview(start time.Time) time.Time {
 // lateInBulk removes committed events from b, and returns their seqs. They include every event that
 // was committed before the read and shares a key with it.
 func (s Source) lateInBulk(
-	ctx context.Context, b *bulk, read *storage.ReadResult,
+	ctx context.Context, b *bulk, read *eventstore.ReadResult,
 ) (late []int64, err error) {
 	if len(b.rows) == 0 {
 		return nil, nil

@@ -11,8 +11,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/autoinc"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // Querier is a pool, connection or transaction, as sqlc's code uses it.
@@ -155,7 +155,7 @@ func (c Conn) Delete(
 // CopyToDead copies events to outbox_dead, which must have none of their ids. Like Delete, it joins
 // a JSON_TABLE, so that it locks no other rows. MySQL refuses to lock that table, and MariaDB lacks
 // FOR UPDATE OF, so that clause is in a comment which only MySQL executes.
-func (c Conn) CopyToDead(ctx context.Context, letters []storage.DeadLetterMove) error {
+func (c Conn) CopyToDead(ctx context.Context, letters []eventstore.DeadLetterMove) error {
 	var numbers [][2]int64
 	var ids []byte
 	var texts []any

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/fault"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // The server's error numbers.
@@ -31,9 +31,9 @@ func is(err error, numbers ...string) bool {
 func IsDuplicate(err error) bool { return is(err, duplicateKey) }
 
 // Explain adds advice to the errors that users can fix.
-func Explain(err error, schema storage.Schema) error {
+func Explain(err error, schema eventstore.Schema) error {
 	switch {
-	case is(err, noSuchTable) && !errors.Is(err, storage.ErrUnusable):
+	case is(err, noSuchTable) && !errors.Is(err, eventstore.ErrUnusable):
 		return fmt.Errorf("%w: %w", schema.Check(nil), err)
 	case is(err, deadlock, lockTimeout, recordChanged):
 		return fmt.Errorf("%w: roll back and repeat the whole transaction", err)

@@ -8,14 +8,17 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // Share sets the number of owners that share the pool: one per consumer, one for jobs and one for
 // endpoints.
 func (s *Server) Share(owners int) { s.slots.Declare(owners) }
+
+// Slots returns the shares of the pool that handlers take.
+func (s *Server) Slots() *handlertx.Slots { return s.slots }
 
 // Busy reports whether a request would have to wait for a connection.
 func (s *Server) Busy() bool { return s.slots.Busy(handlertx.Endpoints) }
@@ -53,7 +56,7 @@ func (s *Server) TransactAt(
 	return err
 }
 
-// LevelOf returns the isolation level of tx, for adapter.AtomicallyAt. The server does not reveal a
+// LevelOf returns the isolation level of tx, for Store.AtomicallyAt. The server does not reveal a
 // transaction's level, so the result is "" unless a store has begun tx.
 func LevelOf(_ context.Context, tx *sql.Tx) (string, error) {
 	if own := ownTxOf(tx); own != nil {
@@ -67,7 +70,7 @@ func (s *Server) runner() handlertx.Runner[handlerTx] {
 }
 
 // InTx implements inbox.Store.InTx.
-func (s *Server) InTx(ctx context.Context, p inboxstore.InTxParams[*sql.Tx]) error {
+func (s *Server) InTx(ctx context.Context, p inboxstore.InTxParams[any]) error {
 	return s.runner().Run(ctx, p.Options,
 		handlertx.Work[handlerTx]{Handle: func(t handlerTx) error { return p.Run(t.tx) }})
 }

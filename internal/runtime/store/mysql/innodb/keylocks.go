@@ -10,9 +10,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/convert"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // keyHash is the primary key of a row of outbox_key. Every release must compute the same hash, or
@@ -30,7 +31,7 @@ func hashKey(parts ...string) keyHash {
 func (c Conn) LockEventKeys(ctx context.Context, rows []storage.Row) error {
 	var hashes []keyHash
 	for i := range rows {
-		if r := &rows[i]; adapter.IsOrdered(r) {
+		if r := &rows[i]; eventstore.IsOrdered(r) {
 			hashes = append(hashes, hashKey("event", r.Key))
 		}
 	}
@@ -40,7 +41,7 @@ func (c Conn) LockEventKeys(ctx context.Context, rows []storage.Row) error {
 // LockJobKeys is LockEventKeys for jobs.
 func (c Conn) LockJobKeys(ctx context.Context, keys []jobstore.Key) error {
 	hashOf := func(k jobstore.Key) keyHash { return hashKey("job", k.Queue, k.Key) }
-	return c.lockKeys(ctx, adapter.Map(keys, hashOf))
+	return c.lockKeys(ctx, convert.Map(keys, hashOf))
 }
 
 // lockKeys takes the locks in the order of their hashes, so that two calls cannot deadlock. It does
@@ -55,7 +56,7 @@ func (c Conn) lockKeys(ctx context.Context, hashes []keyHash) error {
 	}
 
 	for chunk := range slices.Chunk(slices.Compact(hashes), maxJoinedRows) {
-		values := adapter.Map(chunk, func(h keyHash) string { return fmt.Sprintf("(X'%x')", h) })
+		values := convert.Map(chunk, func(h keyHash) string { return fmt.Sprintf("(X'%x')", h) })
 		statement := "INSERT INTO `" + c.Prefix + "outbox_key` (hash) VALUES " +
 			strings.Join(values, ", ") + " ON DUPLICATE KEY UPDATE hash = hash"
 		if err := exec(ctx, conn, statement); err != nil {

@@ -8,11 +8,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/silence"
 	"github.com/outboxgen/outboxgen/internal/runtime/sqlconn"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // primary keeps a store on one writable server. After a switchover, a pool has connections to both
@@ -92,11 +90,9 @@ func (p *primary) check(ctx context.Context, conn *sql.Conn, replace bool) (bool
 
 func isOn(value string) bool { return value != "0" && value != "OFF" }
 
-// ReportSwitchovers lets the store's relays learn that another server has become the primary,
-// before they publish what they have read from it. Call it before the store is used.
-func (s *Server) ReportSwitchovers(bell *storage.Doorbell) {
-	(*doorbell.Bell)(bell).SetServerChanges(s.primary.changes.Load)
-}
+// CountSwitchovers lets the store's relays learn that another server has become the primary, before
+// they publish what they have read from it.
+func (s *Server) CountSwitchovers() int64 { return s.primary.changes.Load() }
 
 // primaryConn returns a connection to the primary, and closes any others that the pool offers
 // first. Once the idle connections are used up, the server of a new one becomes the primary.

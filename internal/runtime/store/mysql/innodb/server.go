@@ -15,7 +15,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/silence"
 	"github.com/outboxgen/outboxgen/internal/runtime/sqlconn"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // Server manages a store's sessions and transactions. It is safe for concurrent use.
@@ -143,7 +143,7 @@ func (s *Server) inspect(ctx context.Context, conn *sql.Conn) error {
 		s.prefixed("idempotency_key")+")$'")
 	for table, engine := range engines {
 		return fmt.Errorf("%w: the table %s uses the engine %s: ALTER TABLE %[2]s ENGINE = InnoDB",
-			storage.ErrUnusable, table, engine)
+			eventstore.ErrUnusable, table, engine)
 	}
 	if err == nil {
 		s.settings.Store(&found)

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // settings holds the variables of a session. Those that the server does not have are absent.
@@ -94,7 +94,7 @@ func (s settings) checkDurability(ctx context.Context, conn *sql.Conn) error {
 		return err
 	}
 	return fmt.Errorf("%w: %s; to accept the loss instead, add the parameter %s=1 to the DSN",
-		storage.ErrUnusable, strings.Join(losses, "; "), acceptLoss)
+		eventstore.ErrUnusable, strings.Join(losses, "; "), acceptLoss)
 }
 
 func (s settings) isolation() string {
@@ -177,9 +177,9 @@ func (s settings) check() error {
 		problems = append(problems, "SHOW VARIABLES is incomplete: set sql_select_limit to DEFAULT")
 	}
 	if len(problems) > 0 {
-		reason := storage.ErrUnusable
+		reason := eventstore.ErrUnusable
 		if isImitation(s["version"]) {
-			reason = storage.ErrImitation
+			reason = eventstore.ErrImitation
 		}
 		return fmt.Errorf("%w: %s", reason, strings.Join(problems, "; "))
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/mysqlwatch"
 )
 
@@ -35,14 +35,14 @@ func (o *ownTx) ifDeferred(ctx context.Context, f func(*mysqlwatch.Conn)) (ok bo
 	return ok, err
 }
 
-// BeginBatch returns inboxstore.BeginBatchResult.Next, which is claimSingly on an ordinary
+// BeginBatch returns consumerstore.BeginBatchResult.Next, which is claimSingly on an ordinary
 // connection. On a watched one, it locks all the events now. Their claims are then inserted
 // together, before any statement that could commit, so a commit has the claims of the handlers that
 // have begun.
 func BeginBatch(
-	ctx context.Context, tx *sql.Tx, p inboxstore.BeginBatchParams,
-	claimSingly func(context.Context, inboxstore.ClaimParams) (bool, error),
-) (func(context.Context, inboxstore.ClaimParams) (bool, error), error) {
+	ctx context.Context, tx *sql.Tx, p consumerstore.BeginBatchParams,
+	claimSingly func(context.Context, consumerstore.ClaimParams) (bool, error),
+) (func(context.Context, consumerstore.ClaimParams) (bool, error), error) {
 	own := ownTxOf(tx)
 	if own == nil || own.watched == nil {
 		return claimSingly, nil
@@ -53,7 +53,7 @@ func BeginBatch(
 	}
 
 	insert := "INSERT INTO `" + own.server.prefixed("inbox") + "` (consumer, event_id) VALUES "
-	return func(ctx context.Context, c inboxstore.ClaimParams) (fresh bool, _ error) {
+	return func(ctx context.Context, c consumerstore.ClaimParams) (fresh bool, _ error) {
 		event, hold := string(c.Event[:]), string(c.Hold[:])
 		deferred, err := own.ifDeferred(ctx, func(conn *mysqlwatch.Conn) {
 			fresh = taken[event] == "" && taken[hold] == ""
@@ -76,7 +76,7 @@ func BeginBatch(
 // reads the settings that CheckHandler restores, which saves a round trip. The result is nil if
 // the ids must be read on another connection, and the pool has none to spare.
 func (o *ownTx) lockEvents(
-	ctx context.Context, p inboxstore.BeginBatchParams,
+	ctx context.Context, p consumerstore.BeginBatchParams,
 ) (taken map[string]string, _ error) {
 	s := o.server
 	var locks, ids []string

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // exposure is the access that a role of a public API, such as Supabase's, has to one of a store's
@@ -137,7 +137,7 @@ func (e exposure) statements() (all []string) {
 //
 // This is not a migration, because default privileges also expose every table and partition that is
 // created later, and because a role can appear at any time.
-func Protect(ctx context.Context, store any) error {
+func Protect(ctx context.Context, store eventstore.Postgres) error {
 	found, err := findExposures(ctx, store)
 	if err != nil || len(found) == 0 {
 		return err
@@ -155,7 +155,7 @@ func Protect(ctx context.Context, store any) error {
 		block := "BEGIN SET LOCAL lock_timeout = '2s'; " +
 			"PERFORM pg_advisory_xact_lock(hashtextextended('outboxgen protect', 0)); " +
 			strings.Join(statements, "; ") + "; END"
-		_, err := store.(Store).QuerySchema(ctx, "DO "+handlertx.Literal(block))
+		_, err := store.QuerySchema(ctx, "DO "+handlertx.Literal(block))
 		if err != nil && !errors.Is(err, sql.ErrNoRows) {
 			return fmt.Errorf("close %s to the roles of a public API: %w", object, err)
 		}
@@ -163,9 +163,9 @@ func Protect(ctx context.Context, store any) error {
 	return CheckExposure(ctx, store)
 }
 
-// CheckExposure returns an error that wraps storage.ErrUnusable, and gives the remedy, if a role of
-// a public API can read or change the store's rows. It returns nil unless store is a Store.
-func CheckExposure(ctx context.Context, store any) error {
+// CheckExposure returns an error that wraps eventstore.ErrUnusable, and gives the remedy, if a role
+// of a public API can read or change the store's rows. It returns nil unless store is a Store.
+func CheckExposure(ctx context.Context, store eventstore.Postgres) error {
 	found, err := findExposures(ctx, store)
 	if err != nil || len(found) == 0 {
 		return err
@@ -183,12 +183,12 @@ func CheckExposure(ctx context.Context, store any) error {
 	slices.Sort(roles)
 	return fmt.Errorf("%w: a public API can read or change the tables as the role %s; that role "+
 		"must not be a member of a role with such rights, and the tables' owner must run: %s",
-		storage.ErrUnusable, strings.Join(slices.Compact(roles), " or "),
+		eventstore.ErrUnusable, strings.Join(slices.Compact(roles), " or "),
 		strings.Join(remedy, "; "))
 }
 
-func findExposures(ctx context.Context, store any) ([]exposure, error) {
-	if store, ok := store.(Store); ok {
+func findExposures(ctx context.Context, store eventstore.Postgres) ([]exposure, error) {
+	if store != nil {
 		return list[exposure](ctx, store, exposureQuery)
 	}
 	return nil, nil

@@ -5,6 +5,8 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // Function is a maintenance function whose search path lacks the schema that holds the function.
@@ -28,18 +30,18 @@ const misdirectedQuery = `SELECT p.proname AS name,
 
 // MisdirectedFunctions returns the functions that still name the schema from which theirs was
 // renamed or copied. It returns none for a store that is not a Store.
-func MisdirectedFunctions(ctx context.Context, store any) ([]Function, error) {
-	if store, ok := store.(Store); ok {
+func MisdirectedFunctions(ctx context.Context, store eventstore.Postgres) ([]Function, error) {
+	if store != nil {
 		return list[Function](ctx, store, misdirectedQuery)
 	}
 	return nil, nil
 }
 
 // RepairFunctions corrects the results of MisdirectedFunctions.
-func RepairFunctions(ctx context.Context, store any) error {
+func RepairFunctions(ctx context.Context, store eventstore.Postgres) error {
 	all, err := MisdirectedFunctions(ctx, store)
 	for _, f := range all {
-		_, err := store.(Store).QuerySchema(ctx, f.Remedy)
+		_, err := store.QuerySchema(ctx, f.Remedy)
 		if err != nil && !errors.Is(err, sql.ErrNoRows) {
 			return fmt.Errorf("the function %s: %w", f.Name, err)
 		}

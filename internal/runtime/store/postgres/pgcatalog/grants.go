@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // Condition says when a role needs a grant, in the words of the manual.
@@ -74,9 +75,10 @@ const missingGrantsQuery = `SELECT DISTINCT
 
 // MissingGrants describes the required grants that the session's role lacks. It returns none unless
 // store is a Store.
-func MissingGrants(ctx context.Context, store any, conditions []Condition) ([]string, error) {
-	s, ok := store.(Store)
-	if !ok {
+func MissingGrants(
+	ctx context.Context, store eventstore.Postgres, conditions []Condition,
+) ([]string, error) {
+	if store == nil {
 		return nil, nil
 	}
 
@@ -84,13 +86,13 @@ func MissingGrants(ctx context.Context, store any, conditions []Condition) ([]st
 	for _, role := range requiredGrants {
 		for _, g := range role.grants {
 			if g.when == "" || slices.Contains(conditions, g.when) {
-				rows = append(rows, g.rows(s.SchemaTables())...)
+				rows = append(rows, g.rows(store.SchemaTables())...)
 			}
 		}
 	}
 
 	query := fmt.Sprintf(missingGrantsQuery, strings.Join(rows, ", "))
-	found, err := list[struct{ Text string }](ctx, s, query)
+	found, err := list[struct{ Text string }](ctx, store, query)
 	var missing []string
 	for _, row := range found {
 		missing = append(missing, row.Text)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // ordering holds the SQL expressions that recover the order of a table's rows after a move.
@@ -97,7 +99,7 @@ type Order struct {
 // Examine scans the sequence's table. If movedAt is not zero, the rows up to that time count as
 // copied. Times that differ by no more than margin are not doubtful.
 func (s Sequence) Examine(
-	ctx context.Context, store Store, movedAt time.Time, margin time.Duration,
+	ctx context.Context, store eventstore.Postgres, movedAt time.Time, margin time.Duration,
 ) (Order, error) {
 	var found struct {
 		Order

@@ -1,6 +1,10 @@
 package pgcatalog
 
-import "context"
+import (
+	"context"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+)
 
 // Misowned describes the tables of one role that should belong to the owner of the store's other
 // tables. PostgreSQL gives a new table to the login that creates it, and that login may be rotated.
@@ -25,9 +29,9 @@ const misownedQuery = `SELECT c.relowner::regrole::text AS role,
 	GROUP BY 1 ORDER BY 1`
 
 // MisownedTables returns the roles that own the wrong tables, or none unless store is a Store.
-func MisownedTables(ctx context.Context, store any) ([]Misowned, error) {
-	if s, ok := store.(Store); ok {
-		return list[Misowned](ctx, s, misownedQuery)
+func MisownedTables(ctx context.Context, store eventstore.Postgres) ([]Misowned, error) {
+	if store != nil {
+		return list[Misowned](ctx, store, misownedQuery)
 	}
 	return nil, nil
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // This file keeps the daily partitions of outbox_sent with that table's owner. Without
@@ -23,19 +25,18 @@ const repairQuery = `SELECT format('DO %L', 'BEGIN SET LOCAL lock_timeout = 500;
 
 // ReassignPartitions gives the partitions that this login may alter to the owner of outbox_sent, if
 // store has that table on PostgreSQL. The verify command reports the other partitions.
-func ReassignPartitions(ctx context.Context, store any) error {
-	s, ok := store.(Store)
-	if !ok {
+func ReassignPartitions(ctx context.Context, store eventstore.Postgres) error {
+	if store == nil {
 		return nil
 	}
-	tables := s.SchemaTables()
+	tables := store.SchemaTables()
 	at := slices.IndexFunc(tables, func(t string) bool { return strings.HasSuffix(t, `_sent"`) })
 	if at < 0 {
 		return nil
 	}
-	repair, err := s.QuerySchema(ctx, repairQuery, tables[at])
+	repair, err := store.QuerySchema(ctx, repairQuery, tables[at])
 	if err == nil {
-		_, err = s.QuerySchema(ctx, repair)
+		_, err = store.QuerySchema(ctx, repair)
 	}
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil

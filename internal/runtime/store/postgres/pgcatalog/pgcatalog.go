@@ -6,21 +6,16 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-)
+	"strings"
 
-// Store is a generated PostgreSQL store. MySQL and SQLite keep each counter with its table.
-type Store interface {
-	// SchemaTables returns the quoted names of the tables and views in schema.sql.
-	SchemaTables() []string
-	// SchemaFunctions returns the quoted names of the functions in schema.sql.
-	SchemaFunctions() []string
-	// QuerySchema runs a statement that returns one text.
-	QuerySchema(ctx context.Context, statement string, args ...any) (string, error)
-}
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+)
 
 // list returns the rows of a query, in which "own" has the oid of each of the store's tables, and
 // "own_function" that of each of its functions.
-func list[Row any](ctx context.Context, store Store, query string) (rows []Row, _ error) {
+func list[Row any](
+	ctx context.Context, store eventstore.Postgres, query string,
+) (rows []Row, _ error) {
 	tables, _ := json.Marshal(store.SchemaTables()) // cannot fail on strings
 	functions, _ := json.Marshal(store.SchemaFunctions())
 	text, err := store.QuerySchema(ctx, `WITH own AS (
@@ -36,4 +31,17 @@ func list[Row any](ctx context.Context, store Store, query string) (rows []Row, 
 		return nil, fmt.Errorf("read the database's catalogue: %w", err)
 	}
 	return rows, nil
+}
+
+// CheckServer returns an error that wraps eventstore.ErrUnusable if version, the result of the SQL
+// function, belongs to a server that is known to lose events.
+func CheckServer(version string) error {
+	for mark, name := range map[string]string{"CockroachDB": "CockroachDB", "-YB-": "YugabyteDB"} {
+		if strings.Contains(version, mark) {
+			return fmt.Errorf("%w: %s is not supported, because the relay relies on PostgreSQL's "+
+				"rules for sequences and snapshots: use PostgreSQL, with several stores if one "+
+				"server is too small", eventstore.ErrImitation, name)
+		}
+	}
+	return nil
 }

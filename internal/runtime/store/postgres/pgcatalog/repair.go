@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // repairStatement gives new numbers to the first row of each key that is out of place, and to the
@@ -53,7 +55,7 @@ const renumberCopies = `
 // Repair raises the sequence above every stored number, and puts the rows that were written after a
 // move behind the copied rows of their keys. It puts jobs in the order of their times, which needs
 // no trace of the move. Writers wait meanwhile. For movedAt, see Examine.
-func (s Sequence) Repair(ctx context.Context, store Store, movedAt time.Time) error {
+func (s Sequence) Repair(ctx context.Context, store eventstore.Postgres, movedAt time.Time) error {
 	rank, dependants := "late", ""
 	if s.NumbersJobs() {
 		rank, dependants = "time", fmt.Sprintf(releaseJobs, s.Table)

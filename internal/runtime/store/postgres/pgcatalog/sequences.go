@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"strings"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // Sequence numbers the rows of one of a store's tables. Logical replication copies the rows without
@@ -43,21 +45,21 @@ const sequencesQuery = `
 	ORDER BY 1`
 
 // Sequences returns all of a store's sequences, or none unless it is a Store.
-func Sequences(ctx context.Context, store any) ([]Sequence, error) {
-	if s, ok := store.(Store); ok {
-		return list[Sequence](ctx, s, sequencesQuery)
+func Sequences(ctx context.Context, store eventstore.Postgres) ([]Sequence, error) {
+	if store != nil {
+		return list[Sequence](ctx, store, sequencesQuery)
 	}
 	return nil, nil
 }
 
 // Behind returns the readable sequences that are behind their own table. It reads only indexes.
-func Behind(ctx context.Context, store any) (behind []Sequence, _ error) {
+func Behind(ctx context.Context, store eventstore.Postgres) (behind []Sequence, _ error) {
 	all, err := Sequences(ctx, store)
 	for _, s := range all {
 		if !s.Readable {
 			continue
 		}
-		if yes, err := s.IsBehind(ctx, store.(Store)); err != nil {
+		if yes, err := s.IsBehind(ctx, store); err != nil {
 			return nil, err
 		} else if yes {
 			behind = append(behind, s)
@@ -67,7 +69,7 @@ func Behind(ctx context.Context, store any) (behind []Sequence, _ error) {
 }
 
 // IsBehind reports whether Table has a number that the sequence has yet to issue.
-func (s Sequence) IsBehind(ctx context.Context, store Store) (bool, error) {
+func (s Sequence) IsBehind(ctx context.Context, store eventstore.Postgres) (bool, error) {
 	return s.ask(ctx, store, nil, "used > last_value - (NOT is_called)::integer")
 }
 
@@ -81,13 +83,13 @@ func (s Sequence) Problem() string {
 const needsRepair = "used > last_value OR used > 0 AND NOT is_called"
 
 // NeedsRepair reports whether the sequence must be raised. It scans the tables of Copies.
-func (s Sequence) NeedsRepair(ctx context.Context, store Store) (bool, error) {
+func (s Sequence) NeedsRepair(ctx context.Context, store eventstore.Postgres) (bool, error) {
 	return s.ask(ctx, store, s.Copies, needsRepair)
 }
 
 // ask evaluates a condition on the sequence's columns and "used", the highest stored number.
 func (s Sequence) ask(
-	ctx context.Context, store Store, copies []string, condition string,
+	ctx context.Context, store eventstore.Postgres, copies []string, condition string,
 ) (bool, error) {
 	answer, err := store.QuerySchema(ctx, fmt.Sprintf(
 		"SELECT coalesce(%s, false)::text FROM (SELECT %s AS used OFFSET 0) AS u, %s q",

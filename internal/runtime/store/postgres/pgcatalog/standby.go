@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/replication"
 )
 
@@ -25,12 +26,11 @@ const standbyQuery = `SELECT (extract(epoch FROM now() - coalesce(pg_last_xact_r
 	WHERE pg_is_in_recovery()`
 
 // ReadStandby returns the zero Standby unless store is a Store that reads from a standby.
-func ReadStandby(ctx context.Context, store any) (Standby, error) {
-	s, ok := store.(Store)
-	if !ok {
+func ReadStandby(ctx context.Context, store eventstore.Postgres) (Standby, error) {
+	if store == nil {
 		return Standby{}, nil
 	}
-	rows, err := list[Standby](ctx, s, standbyQuery)
+	rows, err := list[Standby](ctx, store, standbyQuery)
 	const notSupported = "0A000" // Aurora's readers share the primary's storage, and receive no log
 	if handlertx.SQLState(err) == notSupported {
 		return Standby{}, nil
@@ -50,16 +50,15 @@ const revokedBarrierQuery = `SELECT proname FROM pg_catalog.pg_proc
 
 // IsBarrierRevoked reports whether the server can show a commit before it is durable, but the
 // session's role may not call the function with which the runtime waits for such a commit.
-func IsBarrierRevoked(ctx context.Context, store any) (bool, error) {
+func IsBarrierRevoked(ctx context.Context, store eventstore.Postgres) (bool, error) {
 	return hasRow(ctx, store, revokedBarrierQuery)
 }
 
 // hasRow reports false unless store is a Store.
-func hasRow(ctx context.Context, store any, query string) (bool, error) {
-	s, ok := store.(Store)
-	if !ok {
+func hasRow(ctx context.Context, store eventstore.Postgres, query string) (bool, error) {
+	if store == nil {
 		return false, nil
 	}
-	rows, err := list[struct{}](ctx, s, query)
+	rows, err := list[struct{}](ctx, store, query)
 	return len(rows) > 0, err
 }

@@ -1,6 +1,10 @@
 package pgcatalog
 
-import "context"
+import (
+	"context"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+)
 
 // Triggers describes the store's triggers on one table that do not run in every session.
 type Triggers struct {
@@ -25,9 +29,9 @@ const disabledTriggersQuery = `SELECT string_agg(tgname, ', ' ORDER BY tgname) A
 
 // DisabledTriggers returns the triggers that have been turned off for some or all sessions. It
 // returns none for a store that is not a Store.
-func DisabledTriggers(ctx context.Context, store any) ([]Triggers, error) {
-	if s, ok := store.(Store); ok {
-		return list[Triggers](ctx, s, disabledTriggersQuery)
+func DisabledTriggers(ctx context.Context, store eventstore.Postgres) ([]Triggers, error) {
+	if store != nil {
+		return list[Triggers](ctx, store, disabledTriggersQuery)
 	}
 	return nil, nil
 }

@@ -9,12 +9,12 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // ErrHooks reports a pool whose sessions may have custom settings that Reset would lose.
 var ErrHooks = fmt.Errorf("the pool has connection hooks; pass the custom settings that they set, "+
-	"if any, to Inbox.KeepSettings: %w", storage.ErrUnsupported)
+	"if any, to Inbox.KeepSettings: %w", eventstore.ErrUnsupported)
 
 // HasHooks reports whether a pgxpool.Config has hooks that could change a session. It finds them by
 // name, because they differ between versions of pgx.

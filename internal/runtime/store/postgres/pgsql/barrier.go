@@ -6,17 +6,16 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgxwait"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/replication"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // SetBarrier makes the runtime wait for the disk and any synchronous standby before it acts on rows
 // that it has read from a store. Call it before the store is used.
-func (d *DB) SetBarrier(bell *storage.Doorbell) {
+func (d *DB) SetBarrier(store *eventstore.Instance) {
 	if d.pool != nil { // a store for unit tests has no database
-		(*doorbell.Bell)(bell).SetBarrier(replication.NewBarrier(barrierDriver{d}))
+		store.SetBarrier(replication.NewBarrier(barrierDriver{d}))
 	}
 }
 

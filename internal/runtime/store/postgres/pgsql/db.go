@@ -136,6 +136,9 @@ func (d *DB) Connections() int64 {
 	return d.seen
 }
 
+// Slots returns the shares of the pool that handlers take.
+func (d *DB) Slots() *handlertx.Slots { return d.slots }
+
 // Busy reports whether a request would have to wait for a connection.
 func (d *DB) Busy() bool { return d.slots.Busy(handlertx.Endpoints) }
 

@@ -13,9 +13,9 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/sqlconn"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/replication"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 // Share sets the number of owners that share the pool: one per consumer, one for jobs and one for
@@ -27,7 +27,7 @@ func (d *DB) runner() handlertx.Runner[*handlerTx] {
 }
 
 // InTx implements inbox.Store.InTx.
-func (d *DB) InTx(ctx context.Context, p inboxstore.InTxParams[*sql.Tx]) error {
+func (d *DB) InTx(ctx context.Context, p inboxstore.InTxParams[any]) error {
 	return d.runner().Run(ctx, p.Options, handlertx.Work[*handlerTx]{
 		Handle: func(t *handlerTx) error { return withContext(ctx, p.Run(t.tx)) },
 	})

@@ -39,8 +39,8 @@ type Key struct {
 }
 
 // BeginRequest prepares a claim for its handler, after the key has been locked and read.
-func (d *DB) BeginRequest(ctx context.Context, c *keystore.Claim[*sql.Tx], k Key) error {
-	t, err := handlerOf(c.Tx)
+func (d *DB) BeginRequest(ctx context.Context, c *keystore.Claim, k Key) error {
+	t, err := handlerOf(c.Tx.(*sql.Tx))
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/silence"
 	"github.com/outboxgen/outboxgen/internal/runtime/sqlconn"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/convert"
 )
 
 // Statement is SQL with arguments of the types that sqlc uses for pgx.
@@ -29,7 +29,7 @@ type Result struct {
 
 // Run runs a statement in tx.
 func Run(ctx context.Context, tx *sql.Tx, s Statement) (Result, error) {
-	s.Args = adapter.Map(s.Args, encode)
+	s.Args = convert.Map(s.Args, encode)
 	r, err := run(ctx, tx, s)
 	return r, withContext(ctx, err)
 }
@@ -73,9 +73,9 @@ const sendIdle = 5 * time.Second
 // for a silent server, as lib/pq does.
 func (c *Conn) Send(ctx context.Context, setup []string, statements []Statement) ([]Result, error) {
 	begin := strings.Join(append([]string{"BEGIN"}, setup...), "\n;")
-	all := []Statement{{SQL: adapter.LimitIdle(begin+"\n", sendIdle)}}
+	all := []Statement{{SQL: LimitIdle(begin+"\n", sendIdle)}}
 	for _, s := range statements {
-		all = append(all, Statement{s.SQL, adapter.Map(s.Args, encode), s.Query})
+		all = append(all, Statement{s.SQL, convert.Map(s.Args, encode), s.Query})
 	}
 	all = append(all, Statement{SQL: "COMMIT"})
 
@@ -125,4 +125,9 @@ func runAll(ctx context.Context, conn *sql.Conn, all []Statement, results []Resu
 		}
 	}
 	return nil
+}
+
+// LimitIdle appends a statement that makes PostgreSQL end the transaction if it is idle for d.
+func LimitIdle(statements string, d time.Duration) string {
+	return statements + "; " + handlertx.LimitIdle(max(d, time.Second))
 }

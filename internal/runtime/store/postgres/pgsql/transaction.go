@@ -174,7 +174,7 @@ func (d *DB) makeDurable(ctx context.Context, tx *sql.Tx) error {
 	return err
 }
 
-// LevelOf returns the isolation level of tx, for adapter.AtomicallyAt.
+// LevelOf returns the isolation level of tx, for Store.AtomicallyAt.
 func LevelOf(ctx context.Context, tx *sql.Tx) (level string, err error) {
 	err = tx.QueryRowContext(ctx, "SELECT current_setting('transaction_isolation')").Scan(&level)
 	return level, err

@@ -6,18 +6,17 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgxwait"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/replication"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 // SetBarrier makes the runtime wait for the disk and any synchronous standby before it acts on rows
 // that it has read from a store. Call it before the store is used.
-func SetBarrier(bell *storage.Doorbell, pool *pgxpool.Pool) {
+func SetBarrier(store *eventstore.Instance, pool *pgxpool.Pool) {
 	if pool != nil { // a store for unit tests has no database
-		(*doorbell.Bell)(bell).SetBarrier(replication.NewBarrier(barrierDriver{pool}))
-		(*doorbell.Bell)(bell).SetDropIdle(func() { dropIdle(pool) })
+		store.SetBarrier(replication.NewBarrier(barrierDriver{pool}))
+		store.DropIdle = func() { dropIdle(pool) }
 	}
 }
 

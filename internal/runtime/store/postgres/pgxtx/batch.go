@@ -4,34 +4,24 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgsession"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
-
-// Inbox holds a service's name and the generated statements for its batches.
-type Inbox struct {
-	Service     string
-	PlanRead    string
-	ClaimFresh  string // takes consumer, event and service
-	LockEvents  string // takes events, service and consumer
-	FindHandled string // takes events and consumer
-	RecordEvent string // takes consumer and event
-	FindHolds   string // takes holds and consumer
-}
 
 // batch is a transaction that several handlers share. Its events are locked at the start, so that
 // each one's record can travel with its handler's first statement.
 type batch struct {
 	*tx
-	statements Inbox
+	statements *queries.Statements
+	service    string
 	state      pgsession.State
 	fresh      map[outbox.ID]bool // the events that are locked and not yet handled
 	held       map[outbox.ID]bool // the holds that exist
@@ -39,12 +29,13 @@ type batch struct {
 
 // BeginBatch implements inbox.Store.BeginBatch.
 func (p *Pool) BeginBatch(
-	ctx context.Context, shared pgx.Tx, params inboxstore.BeginBatchParams, statements Inbox,
-) (result inboxstore.BeginBatchResult, err error) {
+	ctx context.Context, shared pgx.Tx, params consumerstore.BeginBatchParams,
+	statements *queries.Statements, service string,
+) (result consumerstore.BeginBatchResult, err error) {
 	if params.Settings == nil && p.hooks {
 		return result, pgsession.ErrHooks
 	}
-	b := &batch{statements: statements}
+	b := &batch{statements: statements, service: service}
 	if h, ok := shared.(*handle); ok {
 		b.tx = h.t
 	} else if state, _ := shared.Conn().PgConn().CustomData()[stateKey].(*connState); state != nil {
@@ -71,13 +62,11 @@ func (p *Pool) BeginBatch(
 	// A message arrives after its predecessor was stored, so one look at the start is enough.
 	if len(params.Holds) > 0 {
 		b.held = map[outbox.ID]bool{}
-		b.add(statements.FindHolds, adapter.Map(params.Holds, outbox.ID.String), params.Consumer).
-			Query(markIDs(b.held, true))
+		holds := queries.FindHoldsParams{Holds: params.Holds, Consumer: params.Consumer}
+		b.addStatement(statements.FindHolds(holds)).Query(markIDs(b.held, true))
 	}
-	return inboxstore.BeginBatchResult{Next: b.next}, b.flush(ctx)
+	return consumerstore.BeginBatchResult{Next: b.next}, b.flush(ctx)
 }
-
-func toUUID(id outbox.ID) pgtype.UUID { return pgtype.UUID{Bytes: id, Valid: true} }
 
 // markIDs returns a function that sets each id of a result to value.
 func markIDs(set map[outbox.ID]bool, value bool) func(pgx.Rows) error {
@@ -90,18 +79,22 @@ func markIDs(set map[outbox.ID]bool, value bool) func(pgx.Rows) error {
 }
 
 // lock queues the statements that fill b.fresh.
-func (b *batch) lock(p inboxstore.BeginBatchParams) {
+func (b *batch) lock(p consumerstore.BeginBatchParams) {
 	b.fresh = make(map[outbox.ID]bool, len(p.Events))
-	s, ids := b.statements, adapter.Map(p.Events, outbox.ID.String)
-	// This claims nothing. It prepares the statement before a handler can change search_path.
-	b.add(s.ClaimFresh, p.Consumer, toUUID(outbox.ID{}), nil)
-	b.add(s.PlanRead) // until the first reset
-	b.add(s.LockEvents, ids, s.Service, p.Consumer).Query(markIDs(b.fresh, true))
-	b.add(s.FindHandled, ids, p.Consumer).Query(markIDs(b.fresh, false))
+	s := b.statements
+	// Without a service, this claims nothing. It prepares the statement before a handler can change
+	// search_path.
+	b.addStatement(s.ClaimFresh(queries.ClaimFreshParams{Consumer: p.Consumer}))
+	b.add(queries.PlanRead) // until the first reset
+
+	lock := queries.LockEventsParams{EventIds: p.Events, Service: b.service, Consumer: p.Consumer}
+	b.addStatement(s.LockEvents(lock)).Query(markIDs(b.fresh, true))
+	find := queries.FindHandledParams{EventIds: p.Events, Consumer: p.Consumer}
+	b.addStatement(s.FindHandled(find)).Query(markIDs(b.fresh, false))
 }
 
-// next implements inboxstore.BeginBatchResult.Next.
-func (b *batch) next(ctx context.Context, p inboxstore.ClaimParams) (fresh bool, err error) {
+// next implements consumerstore.BeginBatchResult.Next.
+func (b *batch) next(ctx context.Context, p consumerstore.ClaimParams) (fresh bool, err error) {
 	if err := b.failure(); err != nil || b.status() != statusOpen {
 		return false, cmp.Or(err, pgx.ErrTxCommitRollback)
 	}
@@ -118,11 +111,13 @@ func (b *batch) next(ctx context.Context, p inboxstore.ClaimParams) (fresh bool,
 	s, check := b.statements, func(row pgx.Row) error { return b.state.Check(row.Scan) }
 	// Deferred constraints must not use up the time of the next handler.
 	if known && !b.unchecked && !b.conn.IsClosed() && !b.state.HasDeferred() {
-		b.add(b.state.WithCheck(s.RecordEvent), p.Consumer, toUUID(p.Event)).QueryRow(check)
+		record := s.RecordEvent(queries.RecordEventParams{Consumer: p.Consumer, EventID: p.Event})
+		b.add(b.state.WithCheck(record.Text), record.Args...).QueryRow(check)
 		return true, nil
 	}
 	b.add(b.state.CheckQuery()).QueryRow(check)
-	b.add(s.ClaimFresh, p.Consumer, toUUID(p.Event), s.Service).
+	claim := queries.ClaimFreshParams{Consumer: p.Consumer, EventID: p.Event, Service: b.service}
+	b.addStatement(s.ClaimFresh(claim)).
 		Exec(func(tag pgconn.CommandTag) error { fresh = tag.RowsAffected() == 1; return nil })
 	b.unchecked, err = false, b.flush(ctx)
 	return fresh, err

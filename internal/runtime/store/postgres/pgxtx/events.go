@@ -6,14 +6,15 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Insert is the generated statement that enqueues events in one outbox.
 type Insert interface {
 	// Statement returns the SQL and arguments for rows. Equal Inserts write to the same outbox.
 	// Placed rows keep the position of their INSERT. Others get a new one at the commit.
-	Statement(rows []storage.Row, placed bool) (sql string, args []any)
+	Statement(rows []storage.Row, placed bool) query.Statement
 }
 
 // The limits of the events that one statement defers.
@@ -31,8 +32,8 @@ type heldEvents struct {
 func (h *heldEvents) RewriteQuery(
 	context.Context, *pgx.Conn, string, []any,
 ) (sql string, args []any, err error) {
-	sql, args = h.insert.Statement(h.rows, h.placed)
-	return sql, args, nil
+	statement := h.insert.Statement(h.rows, h.placed)
+	return statement.Text, statement.Args, nil
 }
 
 // Defer holds rows back until the next statement or the commit, if tx is the transaction of

@@ -7,32 +7,37 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
 )
 
-// RunJob implements jobstore.DB.Handle. Complete is the statement that usually ends a job. It takes
-// the job's sequence number and fence.
+// RunJob implements jobstore.DB.Handle.
 func (p *Pool) RunJob(
-	ctx context.Context, h jobstore.Handler, complete string, in func(pgx.Tx) jobstore.Statements,
+	ctx context.Context, h jobstore.Handler, statements *queries.Statements,
+	in func(pgx.Tx) jobstore.Statements,
 ) error {
 	return p.runner.RunJob(ctx, h, handlertx.Job[*tx]{
 		Before: func(t *tx) error {
 			t.eager = t.Strict() || !p.pipelines
-			t.last = handlertx.MustChange(complete)
+			t.last = handlertx.MustChange(statements.CompleteJob(query.CompleteJobParams{}).Text)
 			own := t.own()
 			return t.sql.Pin(ctx, h, in(own), func(sql string) error {
 				_, err := own.Exec(ctx, sql)
 				return err
 			})
 		},
-		Handle:     func(t *tx) any { return t.lend() },
-		Statements: func(t *tx) jobstore.Statements { return completing{in(t.own()), t} },
+		Handle: func(t *tx) any { return t.lend() },
+		Statements: func(t *tx) jobstore.Statements {
+			return completing{in(t.own()), t, statements}
+		},
 	})
 }
 
 // completing sends a job's completion together with COMMIT.
 type completing struct {
 	jobstore.Statements
-	t *tx
+	t   *tx
+	sql *queries.Statements
 }
 
 // Complete commits if it deletes the job. Otherwise it leaves the transaction as it was, since the
@@ -46,7 +51,8 @@ func (c completing) Complete(ctx context.Context, job jobstore.Ref) (bool, error
 	}
 	unchanged := false
 	t.add(handlertx.Save)
-	t.add(t.last, job.Seq, job.Fence).Fn = func(results pgx.BatchResults) error {
+	args := c.sql.CompleteJob(query.CompleteJobParams{Seq: job.Seq, Fence: job.Fence}).Args
+	t.add(t.last, args...).Fn = func(results pgx.BatchResults) error {
 		_, err := results.Exec()
 		unchanged = handlertx.IsUnchanged(err)
 		return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/fault"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
 )
 
 // add holds a statement back. If it fails, the transaction accepts no more; but see mayRecover.
@@ -133,3 +134,5 @@ func isUnencodable(err error) bool {
 	return strings.HasPrefix(err.Error(), "error preprocessing batch (build)") ||
 		strings.HasPrefix(err.Error(), "error building query")
 }
+
+func (t *tx) addStatement(s query.Statement) *pgx.QueuedQuery { return t.add(s.Text, s.Args...) }

@@ -1,5 +1,4 @@
-// Package pgxtx runs the transactions of consumers, jobs and endpoints on pgx. It is for generated
-// code, which passes in its statements. Applications do not need it.
+// Package pgxtx runs the transactions of consumers, jobs and endpoints on pgx.
 package pgxtx
 
 import (
@@ -13,8 +12,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/silence"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgsession"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 // Pool shares a pgx pool between the handlers of one store. It is safe for concurrent use.
@@ -59,21 +58,24 @@ func New(pool *pgxpool.Pool, owners int) *Pool {
 // MinConns is 1 to keep that connection open while it is idle, and otherwise 0.
 func ExtraPool(ctx context.Context, source *pgxpool.Pool, minConns int32) (*pgxpool.Pool, error) {
 	c := source.Config()
-	c.MaxConns, c.MinConns, c.MinIdleConns = 1, minConns, 0
-	if c.ConnConfig.Connect2Options != nil {
-		return copyNew2(ctx, source, c)
+	if o := c.New2Options; o != nil {
+		o.MaxConns, o.MinConns, o.MinIdleConns = 1, &minConns, new(int32(0))
+		return pgxpool.New2(ctx, c.ConnString(), *o)
 	}
+	c.MaxConns, c.MinConns, c.MinIdleConns = 1, minConns, 0
 	return pgxpool.NewWithConfig(ctx, c)
 }
+
+// Slots returns the shares of the pool that handlers take.
+func (p *Pool) Slots() *handlertx.Slots { return p.slots }
 
 // Busy reports whether a request would have to wait for a connection.
 func (p *Pool) Busy() bool { return p.slots.Busy(handlertx.Endpoints) }
 
 // InTx implements inbox.Store.InTx. BEGIN is sent with the first statement, and COMMIT with that of
 // the consumer's next transaction if one is waiting.
-func (p *Pool) InTx(ctx context.Context, params inboxstore.InTxParams[pgx.Tx]) error {
+func (p *Pool) InTx(ctx context.Context, params inboxstore.InTxParams[any]) error {
 	owner := handlertx.SlotOwner(params.Options)
-	p.slots.Reveal(params.Options)
 	received, err := p.slots.Receive(ctx, owner)
 	if err != nil {
 		return err

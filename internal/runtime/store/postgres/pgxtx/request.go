@@ -10,33 +10,30 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
 )
-
-// Keys holds the generated statements for idempotency keys.
-type Keys struct {
-	Lock                       string // takes the id and the idle limit
-	Read, Probe, DeleteExpired string // take the id
-	RestorePlanner             string
-	Insert                     string // takes id, endpoint, fingerprint, response and lifetime
-}
 
 // request is an endpoint's transaction. Its statements travel with BEGIN and COMMIT.
 type request struct {
 	*tx
-	keys   Keys
-	params keystore.ClaimParams[pgx.Tx]
-	claim  keystore.Claim[pgx.Tx]
+	keys   *queries.Statements
+	params keystore.ClaimParams
+	claim  keystore.Claim
 	unread bool // the key may exist, and has not been read
 }
 
 // ClaimKey implements idempotency.Store.ClaimKey.
-func (p *Pool) ClaimKey(ctx context.Context, c keystore.ClaimParams[pgx.Tx], keys Keys) error {
+func (p *Pool) ClaimKey(
+	ctx context.Context, c keystore.ClaimParams, keys *queries.Statements,
+) error {
 	var r request
 	c.Options.Owner = handlertx.Endpoints
 	return p.runner.Run(ctx, c.Options, handlertx.Work[*tx]{
 		Before: func(t *tx) error {
 			r = request{tx: t, keys: keys, params: c}
-			t.eager, t.last = true, keys.Insert
+			t.eager = true
+			t.last = r.insertStatement(keystore.Record{}).Text
 			r.lock(!t.Strict())
 			return nil
 		},
@@ -47,21 +44,22 @@ func (p *Pool) ClaimKey(ctx context.Context, c keystore.ClaimParams[pgx.Tx], key
 // lock queues the statements that try the key's lock, and then read or probe its row.
 func (r *request) lock(read bool) {
 	c, id := &r.claim, r.params.ID
-	r.add(r.keys.Lock, id, strconv.FormatInt(min(r.params.Idle.Milliseconds(), math.MaxInt32), 10)).
+	idle := strconv.FormatInt(min(r.params.Idle.Milliseconds(), math.MaxInt32), 10)
+	r.addStatement(r.keys.LockKey(queries.LockKeyParams{ID: id, IdleMs: idle})).
 		QueryRow(func(row pgx.Row) error { return row.Scan(&c.Locked, nil, nil, nil) })
 	if read {
-		r.add(r.keys.Read, id).Query(func(rows pgx.Rows) error {
+		r.addStatement(r.keys.ReadKey(id)).Query(func(rows pgx.Rows) error {
 			_, err := pgx.ForEachRow(rows, []any{&c.Fingerprint, &c.Response, &c.Live},
 				func() error { return nil })
 			return err
 		})
 	} else {
 		r.add(handlertx.Save)
-		r.add(r.keys.Probe, id).
+		r.addStatement(r.keys.ProbeKey(id)).
 			Exec(func(t pgconn.CommandTag) error { r.unread = t.RowsAffected() == 0; return nil })
 		r.queue(handlertx.Undo, handlertx.Release)
 	}
-	r.add(r.keys.RestorePlanner)
+	r.add(queries.RestoreKeyPlanner)
 }
 
 func (r *request) run(ctx context.Context) error {
@@ -81,7 +79,7 @@ func (r *request) run(ctx context.Context) error {
 	r.claim.Tx, lent.refusal = lent, r.params.ErrTxEnded
 	r.claim.Undo = func() error { return r.Undo(ctx) }
 	r.claim.DeleteExpired = func() error {
-		r.add(r.keys.DeleteExpired, r.params.ID)
+		r.addStatement(r.keys.DeleteExpiredKey(r.params.ID))
 		return r.flush(ctx)
 	}
 	r.claim.Insert = func(record keystore.Record) (bool, error) { return r.insert(ctx, record) }
@@ -97,9 +95,8 @@ func (r *request) insert(ctx context.Context, record keystore.Record) (bool, err
 	if err != nil {
 		return false, err
 	}
-	p, exists := r.params, false
-	r.add(r.keys.Insert, p.ID, p.Endpoint, record.Fingerprint, record.Response,
-		p.TTL.Microseconds()).Fn = func(results pgx.BatchResults) error {
+	exists := false
+	r.addStatement(r.insertStatement(record)).Fn = func(results pgx.BatchResults) error {
 		_, err := results.Exec()
 		exists = err != nil && handlertx.IsDuplicate(err)
 		return err
@@ -108,4 +105,11 @@ func (r *request) insert(ctx context.Context, record keystore.Record) (bool, err
 		return err == nil, err
 	}
 	return false, nil
+}
+
+func (r *request) insertStatement(record keystore.Record) query.Statement {
+	return r.keys.InsertKey(query.InsertKeyParams{
+		ID: r.params.ID, Endpoint: r.params.Endpoint, TtlUs: r.params.TTL.Microseconds(),
+		Fingerprint: record.Fingerprint, Response: record.Response,
+	})
 }

@@ -87,7 +87,7 @@ func (t *tx) commitBusiness(ctx context.Context) error {
 	return errTransactEnded
 }
 
-// Control sends a statement of adapter.Atomically. It refuses to recover from a deadlock or
+// Control sends a statement of Store.Atomically. It refuses to recover from a deadlock or
 // serialisation failure, whose error the caller may have replaced.
 func Control(ctx context.Context, tx pgx.Tx, statement string) error {
 	if h, ok := tx.(*handle); ok {
@@ -99,7 +99,7 @@ func Control(ctx context.Context, tx pgx.Tx, statement string) error {
 	return err
 }
 
-// LevelOf returns the isolation level of tx, for adapter.AtomicallyAt.
+// LevelOf returns the isolation level of tx, for Store.AtomicallyAt.
 func LevelOf(ctx context.Context, tx pgx.Tx) (level string, err error) {
 	err = tx.QueryRow(ctx, "SELECT current_setting('transaction_isolation')").Scan(&level)
 	return level, err

@@ -19,7 +19,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // Snapshot describes the transactions visible to a statement. Those in InProgress, or at or above
@@ -64,19 +64,20 @@ type lowWatermark struct {
 	markedAt time.Time
 }
 
-// Watermark implements storage.Store.Watermark for a store whose database can be a Source. It sends
-// at most two statements: a Snapshot if the watermark waits for transactions to end, and a Mark if
-// events above the watermark were seen. It sends none if the read's status has a complete Sample.
+// Watermark implements eventstore.Relay.Watermark for a store whose database can be a Source. It
+// sends at most two statements: a Snapshot if the watermark waits for transactions to end, and a
+// Mark if events above the watermark were seen. It sends none if the read's status has a complete
+// Sample.
 func Watermark(
-	ctx context.Context, source Source, p storage.WatermarkParams,
-) (storage.WatermarkResult, error) {
+	ctx context.Context, source Source, p eventstore.WatermarkParams,
+) (eventstore.WatermarkResult, error) {
 	return WatermarkAt(ctx, source, p, time.Now())
 }
 
 // WatermarkAt is Watermark at the given time, for simulations.
 func WatermarkAt(
-	ctx context.Context, source Source, p storage.WatermarkParams, now time.Time,
-) (storage.WatermarkResult, error) {
+	ctx context.Context, source Source, p eventstore.WatermarkParams, now time.Time,
+) (eventstore.WatermarkResult, error) {
 	w, _ := p.State.(lowWatermark)
 	after, late := int64(0), false
 	sample, sampled := sampleOf(p.Read)
@@ -84,7 +85,7 @@ func WatermarkAt(
 		if sample.Snapshot == nil {
 			snapshot, err := source.Snapshot(ctx)
 			if err != nil {
-				return storage.WatermarkResult{}, err
+				return eventstore.WatermarkResult{}, err
 			}
 			sample.Snapshot = &snapshot
 		}
@@ -95,22 +96,22 @@ func WatermarkAt(
 	} else if !sampled && w.wantsMark(p.Seen, now) { // otherwise the next read takes the mark
 		mark, err := source.Mark(ctx)
 		if err != nil {
-			return storage.WatermarkResult{}, err
+			return eventstore.WatermarkResult{}, err
 		}
 		w = w.marked(mark, now)
 	}
-	return storage.WatermarkResult{
+	return eventstore.WatermarkResult{
 		Seq: w.seq, Late: late, LateAfter: after, Watching: w.watching(), State: w,
 	}, nil
 }
 
-// Sample is the value of storage.Status.Watermark: the answers of a Source, taken by a read.
+// Sample is the value of eventstore.Status.Watermark: the answers of a Source, taken by a read.
 type Sample struct {
 	Snapshot *Snapshot // the read's own, or nil if a later statement returned its events
 	Mark     *Mark     // set if WantsMark was true
 }
 
-func sampleOf(read *storage.ReadResult) (s Sample, ok bool) {
+func sampleOf(read *eventstore.ReadResult) (s Sample, ok bool) {
 	if read != nil && read.Status != nil {
 		s, ok = read.Status.Watermark.(Sample)
 	}
@@ -118,7 +119,7 @@ func sampleOf(read *storage.ReadResult) (s Sample, ok bool) {
 }
 
 // WantsMark reports whether a read at the given time should take a Mark.
-func WantsMark(p storage.WatermarkParams, now time.Time) bool {
+func WantsMark(p eventstore.WatermarkParams, now time.Time) bool {
 	w, _ := p.State.(lowWatermark)
 	return w.wantsMark(p.Seen, now)
 }

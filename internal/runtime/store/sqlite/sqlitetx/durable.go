@@ -5,7 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // The values of PRAGMA synchronous at which a commit survives a power cut.
@@ -56,7 +56,7 @@ func (s *DB) durableLevel(ctx context.Context, conn *sql.Conn) (int, error) {
 	switch {
 	case isOnDisk && (journal == "off" || journal == "memory"):
 		return 0, fmt.Errorf("%w: journal_mode is %s, so a crash can corrupt the file: open the "+
-			"database with _pragma=journal_mode(wal)", storage.ErrUnusable, journal)
+			"database with _pragma=journal_mode(wal)", eventstore.ErrUnusable, journal)
 	case journal == "delete":
 		needed = syncExtra
 	}

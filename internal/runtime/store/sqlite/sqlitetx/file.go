@@ -9,7 +9,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 type openedFile struct {
@@ -17,8 +17,8 @@ type openedFile struct {
 	info fs.FileInfo // nil for a database in memory
 }
 
-// CheckFile returns an error that wraps storage.ErrUnusable if the database file was replaced since
-// the first call. Open connections would keep writing to the old file, and lose those writes.
+// CheckFile returns an error that wraps eventstore.ErrUnusable if the database file was replaced
+// since the first call. Open connections would keep writing to the old file, and lose those writes.
 func (s *DB) CheckFile(ctx context.Context, db interface {
 	QueryRowContext(context.Context, string, ...any) *sql.Row
 }) error {
@@ -48,7 +48,7 @@ func (s *DB) CheckFile(ctx context.Context, db interface {
 	}
 	return fmt.Errorf("%w: the file %s was replaced or removed while in use, so further writes "+
 		"would be lost: restart the process; stop every process before restoring a backup",
-		storage.ErrUnusable, opened.path)
+		eventstore.ErrUnusable, opened.path)
 }
 
 // Warnings describes connection settings that work badly, and how to fix them.

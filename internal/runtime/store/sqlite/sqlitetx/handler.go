@@ -11,12 +11,12 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/fault"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 // InTx implements inbox.Store.InTx. Handlers run one at a time, so every level is SERIALIZABLE.
-func (s *DB) InTx(ctx context.Context, p inboxstore.InTxParams[*sql.Tx]) error {
+func (s *DB) InTx(ctx context.Context, p inboxstore.InTxParams[any]) error {
 	return s.run(ctx, p.Options, func(t handlerTx) error { return p.Run(t.tx) })
 }
 

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 type rowQuerier interface {
@@ -39,7 +39,7 @@ func (s *DB) checkShared(ctx context.Context, db rowQuerier) error {
 	if empty || s.memory.separate.Load() {
 		return fmt.Errorf("%w: it is in memory, and a connection has no tables: apply the "+
 			"migrations, and call SetMaxOpenConns(1) unless all connections share the database",
-			storage.ErrUnusable)
+			eventstore.ErrUnusable)
 	}
 	return nil
 }

@@ -12,14 +12,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // DB manages the write lock and the file of a SQLite database, with any database/sql driver. It
 // is safe for concurrent use.
 type DB struct {
 	pool     *sql.DB
-	schema   storage.Schema
+	schema   eventstore.Schema
 	takeLock func(context.Context, *sql.Tx) error
 	writer   chan struct{} // full while Transact runs
 	pinned   atomic.Int64  // connections that listeners and job runners keep
@@ -36,11 +36,12 @@ type DB struct {
 
 // New returns a DB for pool. takeLock runs a write statement that changes nothing.
 func New(
-	pool *sql.DB, schema storage.Schema, takeLock func(context.Context, *sql.Tx) error,
+	pool *sql.DB, schema eventstore.Schema, takeLock func(context.Context, *sql.Tx) error,
 ) *DB {
 	s := &DB{pool: pool, schema: schema, takeLock: takeLock, writer: make(chan struct{}, 1)}
 	s.prepared = &statements{DB: pool}
-	s.watcher.polling, s.watcher.isReady = make(chan struct{}, 1), map[*storage.ListenParams]bool{}
+	s.watcher.polling, s.watcher.isReady = make(chan struct{}, 1),
+		map[*eventstore.ListenParams]bool{}
 	return s
 }
 
@@ -217,7 +218,7 @@ var errLockKept = errors.New("database is locked by another transaction, such as
 	"handler; try again after its timeout, or stop its process")
 
 // Explain adds advice to the SQLite errors that users can fix.
-func Explain(err error, schema storage.Schema) error {
+func Explain(err error, schema eventstore.Schema) error {
 	switch text := fmt.Sprint(err); {
 	case errors.As(err, new(advised)):
 		return err

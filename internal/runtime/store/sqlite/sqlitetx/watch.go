@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 )
 
@@ -19,12 +19,12 @@ type commitWatcher struct {
 	polling chan struct{} // full while a listener polls
 
 	mu      sync.Mutex
-	isReady map[*storage.ListenParams]bool // has an entry for each listener
+	isReady map[*eventstore.ListenParams]bool // has an entry for each listener
 }
 
-// Listen implements storage.Store.Listen by polling data_version on a dedicated connection, which
-// concurrent calls share.
-func (s *DB) Listen(ctx context.Context, p storage.ListenParams) error {
+// Listen implements eventstore.Relay.Listen by polling data_version on a dedicated connection,
+// which concurrent calls share.
+func (s *DB) Listen(ctx context.Context, p eventstore.ListenParams) error {
 	w := &s.watcher
 	w.mu.Lock()
 	w.isReady[&p] = false
@@ -45,7 +45,7 @@ func (s *DB) Listen(ctx context.Context, p storage.ListenParams) error {
 
 func (s *DB) pollCommits(ctx context.Context) error {
 	if !s.pin() {
-		return storage.ErrUnsupported
+		return eventstore.ErrUnsupported
 	}
 	defer s.pinned.Add(-1)
 	conn, err := s.pool.Conn(ctx)

@@ -1,0 +1,85 @@
+package consumerstore
+
+import (
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// Hold records that a key has messages in the dead inbox that its later events must follow. A
+// waiting event without a key has a hold of its own.
+type Hold struct {
+	Consumer string
+	ID       storage.ID // a hash of Key, or the id of an event without a key
+	Key      string     // the topic, if keys are ordered per topic, a newline and the key
+	Head     int64      // the Number of the first message
+	Failures int        // of the first message, for the backoff
+	Due      bool       // the time for a retry has come
+}
+
+// SaveHoldParams are the parameters of Store.SaveHold.
+type SaveHoldParams struct {
+	Hold  Hold
+	Delay time.Duration // until it is due
+}
+
+// SaveHoldResult is the result of Store.SaveHold.
+type SaveHoldResult struct{}
+
+// ReadHeldParams are the parameters of Store.ReadHeld.
+type ReadHeldParams struct {
+	Hold       Hold
+	Topic, Key string // the parts of Hold.Key; an empty Topic matches all
+	Limit      int
+	MaxPayload int // larger payloads are left out
+}
+
+// ReadHeldResult is the result of Store.ReadHeld.
+type ReadHeldResult struct{ Messages []inboxstore.DeadMessage }
+
+// ChangeHeldParams are the parameters of Store.ChangeHeld.
+type ChangeHeldParams struct {
+	Add    []inboxstore.DeadMessage // stored as waiting, in order, unless they are in the dead inbox already
+	Failed []inboxstore.DeadMessage // their Attempts and Error are saved, if they are still waiting
+	Delete []int64                  // by Number, unless they have been parked
+	Waited time.Duration            // how long the first of Add has waited already, which its DiedAt includes
+	Lock   int64                    // the Number of any stored message, which is locked; this needs no hold
+}
+
+// ChangeHeldResult is the result of Store.ChangeHeld.
+type ChangeHeldResult struct{}
+
+// ListHoldsParams are the parameters of Store.ListHolds.
+type ListHoldsParams struct {
+	Consumer string
+	Limit    int
+}
+
+// ListHoldsResult is the result of Store.ListHolds.
+type ListHoldsResult struct{ Holds []Hold }
+
+// HoldsParams select all holds of a consumer.
+type HoldsParams struct{ Consumer string }
+
+// ListResolvedHeadsResult is the result of Store.ListResolvedHeads.
+type ListResolvedHeadsResult struct{ Numbers []int64 }
+
+// MeasureHoldsResult is the result of Store.MeasureHolds. Bytes is the size of the payloads.
+type MeasureHoldsResult struct{ Holds, Messages, Bytes int64 }
+
+// SetAttemptsParams are the parameters of Store.SetAttempts.
+type SetAttemptsParams struct {
+	Consumer string
+	Event    storage.ID
+	Attempts int32
+}
+
+// SetAttemptsResult is the result of Store.SetAttempts.
+type SetAttemptsResult struct{}
+
+// ReadHorizonParams are the parameters of Store.ReadHorizon.
+type ReadHorizonParams struct{ Consumer string }
+
+// ReadHorizonResult is the result of Store.ReadHorizon. It is zero if nothing has been forgotten.
+type ReadHorizonResult struct{ HandledAt time.Time }

@@ -1,0 +1,38 @@
+package eventstore
+
+import (
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// RepublishEventsParams identify published events returned by FindEvents.
+type RepublishEventsParams struct {
+	Consumer string // see Message.OnlyFor
+	Events   []RepublishedEvent
+}
+
+// RepublishedEvent is a published event to send to one consumer again.
+type RepublishedEvent struct {
+	storage.Position
+	At time.Time // EventStatus.At
+	// ReplayID is Message.ReplayID. Without it, the consumer applies the event only if it has not
+	// done so before.
+	ReplayID storage.ID
+	// Base holds the ordering and retry settings of the event's type.
+	Base Policy
+	// Edit and EditAt, unless they are zero, identify the consumer's edited copy of the event,
+	// whose payload is sent instead.
+	Edit   storage.Position
+	EditAt time.Time
+}
+
+// Policy returns the policy with which the event is enqueued.
+func (e *RepublishedEvent) Policy(consumer string) Policy {
+	p := e.Base
+	p.OnlyFor, p.ReplayID = consumer, e.ReplayID
+	return p
+}
+
+// RepublishEventsResult has the number of events that were enqueued.
+type RepublishEventsResult struct{ Enqueued int }
