@@ -62,7 +62,7 @@ func (s *Store) DoRefundCreate(
 func (s *Store) RefundCreateMiddleware(
 	scope func(*http.Request) string, opts ...idempotency.Option,
 ) func(http.Handler) http.Handler {
-	return idempotency.Middleware[*sql.Tx](s, endpointRefundCreate, scope, opts...)
+	return idempotency.Middleware(s, endpointRefundCreate, scope, opts...)
 }
 
 // RefundCreateTxFrom returns the request's transaction. It panics unless ctx comes from

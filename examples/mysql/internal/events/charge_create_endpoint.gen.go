@@ -40,7 +40,7 @@ func (s *Store) DoChargeCreate(
 func (s *Store) ChargeCreateMiddleware(
 	scope func(*http.Request) string, opts ...idempotency.Option,
 ) func(http.Handler) http.Handler {
-	return idempotency.Middleware[*sql.Tx](s, endpointChargeCreate, scope, opts...)
+	return idempotency.Middleware(s, endpointChargeCreate, scope, opts...)
 }
 
 // ChargeCreateTxFrom returns the request's transaction. It panics unless ctx comes from

@@ -49,7 +49,7 @@ func (s *Store) DoOrderCreate(
 func (s *Store) OrderCreateMiddleware(
 	scope func(*http.Request) string, opts ...idempotency.Option,
 ) func(http.Handler) http.Handler {
-	return idempotency.Middleware[*sql.Tx](s, endpointOrderCreate, scope, opts...)
+	return idempotency.Middleware(s, endpointOrderCreate, scope, opts...)
 }
 
 // OrderCreateTxFrom returns the request's transaction. It panics unless ctx comes from OrderCreateMiddleware.

@@ -43,7 +43,7 @@ func (s *Store) DoInvoiceCreate(
 func (s *Store) InvoiceCreateMiddleware(
 	scope func(*http.Request) string, opts ...idempotency.Option,
 ) func(http.Handler) http.Handler {
-	return idempotency.Middleware[pgx.Tx](s, endpointInvoiceCreate, scope, opts...)
+	return idempotency.Middleware(s, endpointInvoiceCreate, scope, opts...)
 }
 
 // InvoiceCreateTxFrom returns the request's transaction. It panics unless ctx comes from

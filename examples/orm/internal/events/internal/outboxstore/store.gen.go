@@ -6,12 +6,11 @@ package outboxstore
 import (
 	"context"
 	"database/sql"
-	"sync"
 	"time"
 
 	"github.com/outboxgen/outboxgen/examples/orm/internal/events/internal/outboxstore/handshake"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/store"
 	"github.com/outboxgen/outboxgen/runtime/store/pgstore"
 )
 
@@ -20,15 +19,15 @@ const _ = handshake.Supported
 
 const shardCount = 64
 
-var catalogue = pgstore.NewCatalogue(pgstore.Settings{
+var catalogue = pgstore.NewCatalogue(store.Settings{
 	Service:       "shop/orders",
 	Shards:        shardCount,
 	Retention:     time.Duration(0),
 	DeadRetention: time.Duration(0),
 	HasConsumers:  true,
-	Tables: pgstore.Tables{
+	Tables: store.Tables{
 		Migrations: "",
-		Versions: []storage.Version{
+		Versions: []store.Version{
 			{Feature: "outbox", Version: 6},
 			{Feature: "inbox", Version: 4},
 		},
@@ -57,52 +56,40 @@ var Consumers int
 // Tx is the driver's transaction.
 type Tx = *sql.Tx
 
-// Store has the parts of the runtime's store that the catalogue uses.
-type Store struct {
-	*pgstore.Outbox[Tx]
-	pgstore.Inbox[Tx]
-	pool *sql.DB
-	once sync.Once
+// Store is the runtime's store.
+type Store = store.Store[Tx]
+
+// New returns the store on pool for a generated value.
+func New(pool *sql.DB, generated any) Store {
+	return pgstore.New(catalogue, pool, Consumers, generated)
 }
 
-// Init prepares s to use pool.
-func Init(s *Store, pool *sql.DB) {
-	s.once.Do(func() { s.attach(pgstore.New(catalogue, pool, Consumers)) })
-	s.pool = pool
+// Detached returns a store without a pool, which works only in its callers' transactions.
+func Detached(generated any) Store {
+	return pgstore.Detached(catalogue, generated)
 }
-
-func (s *Store) attach(o *pgstore.Outbox[Tx]) {
-	s.Outbox = o
-	s.Inbox.Outbox = o
-}
-
-// ready prepares a zero Store, which has no pool, to work in its callers' transactions.
-func (s *Store) ready() *Store {
-	s.once.Do(func() { s.attach(pgstore.Detached(catalogue)) })
-	return s
-}
-
-// Doorbell is what the runtime first asks of a store.
-func (s *Store) Doorbell() *storage.Doorbell { return s.ready().Outbox.Doorbell() }
 
 // Enqueue inserts events in tx and wakes the relay.
-func Enqueue[E outbox.Event](ctx context.Context, s *Store, tx Tx, all []E) ([]outbox.ID, error) {
-	return outbox.Insert(ctx, s.ready().InsertEvents, tx, shardCount, all)
+func Enqueue[E outbox.Event](ctx context.Context, s Store, tx Tx, all []E) ([]outbox.ID, error) {
+	return store.Enqueue(ctx, s.In(tx), shardCount, all)
 }
 
 // EnqueueVersions inserts versions of one fact in tx and wakes the relay.
 func EnqueueVersions[E outbox.Event](
-	ctx context.Context, s *Store, tx Tx, versions []E, opts []outbox.EnqueueOption,
+	ctx context.Context, s Store, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return outbox.InsertVersions(ctx, s.ready().InsertEvents, tx, shardCount, versions, opts)
+	return store.EnqueueVersions(ctx, s.In(tx), shardCount, versions, opts)
 }
 
 // SetListenURL makes listeners open their own connections.
-func SetListenURL(s *Store, url string) { pgstore.SetListenURL(s.Outbox, url) }
+func SetListenURL(s Store, url string) { pgstore.SetListenURL(s, url) }
+
+// inHandlers serves the transactions of handlers, which do not identify their store.
+var inHandlers = Detached(nil)
 
 // Emit inserts versions of one fact in a handler's transaction, whose end wakes the relay.
 func Emit[E outbox.Event](
 	ctx context.Context, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return EnqueueVersions(ctx, new(Store), tx, versions, opts)
+	return EnqueueVersions(ctx, inHandlers, tx, versions, opts)
 }

@@ -5,18 +5,20 @@ package outboxstore
 import (
 	"context"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
-	"github.com/outboxgen/outboxgen/runtime/store/pgstore"
+	"github.com/outboxgen/outboxgen/runtime/store"
 )
 
 // Migrate creates or upgrades outboxgen's tables.
-func (s *Store) Migrate(ctx context.Context) error {
-	db := stdlib.OpenDBFromPool(s.pool)
+func Migrate(ctx context.Context, s Store) error {
+	pool, _ := s.Parts().Pool.(*pgxpool.Pool)
+	db := stdlib.OpenDBFromPool(pool)
 	defer func() { _ = db.Close() }() // the pool stays open
-	return s.ApplyMigrations(ctx, db, migrations)
+	return s.Untyped().ApplyMigrations(ctx, db, migrations)
 }
 
-var migrations = []pgstore.Migration{
+var migrations = []store.Migration{
 	{Feature: "outbox", Version: 1, SQL: `
 -- Creates the outbox. Your service stores each event here, in the same transaction as its own data,
 -- and the relay publishes the event once that transaction has committed.
