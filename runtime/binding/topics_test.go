@@ -4,14 +4,14 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
 )
 
-type movingInbox struct{ inboxstore.Maintained }
+type movingInbox struct{ inbox.Maintained }
 
-func (movingInbox) Config() inboxstore.Config {
-	return inboxstore.Config{Topics: []string{"new"}, ExtraTopics: []string{"old"}}
+func (movingInbox) Config() inbox.Config {
+	return inbox.Config{Topics: []string{"new"}, ExtraTopics: []string{"old"}}
 }
 
 func TestExtraTopicsAreReadAsFormerTopics(t *testing.T) {

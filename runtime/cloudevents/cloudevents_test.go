@@ -11,7 +11,7 @@ import (
 	"github.com/google/uuid"
 	"pgregory.net/rapid"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -32,7 +32,7 @@ func order() *outbox.Message {
 		ID:   uuid.MustParse("0198c0de-1111-7abc-8def-0123456789ab"),
 		Type: "order.placed", Version: 1, Source: "shop/orders", Topic: "orders.placed",
 		Key: `a b"%ü`, Payload: []byte(`{"id": 7}`), ContentType: "application/json",
-		Headers:     map[string]string{storage.HeaderTraceparent: traceparent, "tenant": "größe"},
+		Headers:     map[string]string{eventstore.HeaderTraceparent: traceparent, "tenant": "größe"},
 		CausationID: uuid.MustParse("0198c0de-2222-7abc-8def-0123456789ab"),
 		CreatedAt:   time.Date(2026, 11, 30, 12, 0, 0, 5000, time.FixedZone("", 3600)),
 	}
@@ -117,7 +117,7 @@ func TestNamesOfHeadersCountInAnyCase(t *testing.T) {
 	want := &outbox.Message{
 		ID: order().ID, Type: "order.placed", Version: 1, Topic: "orders.placed",
 		Key: `a "b" \ äA`, Payload: []byte("{}"),
-		Headers: map[string]string{storage.HeaderTraceparent: traceparent},
+		Headers: map[string]string{eventstore.HeaderTraceparent: traceparent},
 	}
 	if diff := cmp.Diff(want, got, byFields); diff != "" {
 		t.Error(diff)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -17,7 +17,7 @@ import (
 func TestEnvelopesKeepTheEvent(t *testing.T) {
 	want := outbox.Message{
 		ID: outbox.ID{1}, Type: "order.placed", Version: 2, Source: "shop", Topic: "orders",
-		Key: "a&b=c ü", Payload: []byte(`{"n":1}`), ContentType: storage.ContentType,
+		Key: "a&b=c ü", Payload: []byte(`{"n":1}`), ContentType: eventstore.ContentType,
 		Headers: map[string]string{"tenant": "x"}, CreatedAt: time.Unix(5, 0),
 		CausationID: outbox.ID{2}, OnlyFor: "billing", ReplayID: outbox.ID{3},
 	}
@@ -29,8 +29,9 @@ func TestEnvelopesKeepTheEvent(t *testing.T) {
 			{Type: "P", Envelope: "structured"},
 			{Type: "P", Envelope: "plain", IDHeader: "Event-Id", TypeHeader: "kind"},
 		} {
-			policy, err := storage.ParsePolicy(storage.Policy{Wire: wire}.String())
-			if err != nil || policy.Wire != wire {
+			policy, err := eventstore.ParsePolicy(
+				eventstore.Policy{Wire: eventstore.Wire(wire)}.String())
+			if err != nil || outbox.Wire(policy.Wire) != wire {
 				t.Fatalf("%v is stored as %v: %v", wire, policy.Wire, err)
 			}
 			m, headers := want, map[string]string{}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/runtime/outboxtest"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 )
 
 func TestGuardChecksClientHostAndOrigin(t *testing.T) {
@@ -62,7 +62,7 @@ func TestGuardChecksClientHostAndOrigin(t *testing.T) {
 }
 
 func newHandler(t *testing.T, config Config) *Handler {
-	h, err := New(outboxtest.NewMemStore(1), nil, config)
+	h, err := New(memstore.New(1), nil, config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +79,7 @@ func TestNewNeedsAuthoriseAndValidOrigins(t *testing.T) {
 		{Origins: []string{"ops.example"}, Authorise: allow},
 		{Origins: []string{"https://ops.example/outbox"}, Authorise: allow},
 	} {
-		if _, err := New(outboxtest.NewMemStore(1), nil, c); err == nil {
+		if _, err := New(memstore.New(1), nil, c); err == nil {
 			t.Errorf("%v was accepted", c.Origins)
 		}
 	}

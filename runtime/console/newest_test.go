@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 func TestTailFindsTheLastRowsInFewReads(t *testing.T) {
@@ -25,7 +25,7 @@ func TestTailFindsTheLastRowsInFewReads(t *testing.T) {
 			if end < c.rows {
 				search.end = row(end).position()
 			}
-			search.read = func(after storage.PageEnd) (rows []record, _ error) {
+			search.read = func(after eventstore.PageEnd) (rows []record, _ error) {
 				i := sort.Search(c.rows, func(i int) bool {
 					if c.storeUses && !row(i).At.Equal(after.At) {
 						return row(i).At.After(after.At)

@@ -6,8 +6,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/received"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/adapter"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/health"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func wantResponse(t *testing.T, h http.Handler, want string) {
@@ -46,12 +48,16 @@ func TestLivenessFailsOnlyWhileATaskIsOverdue(t *testing.T) {
 }
 
 type inspected struct {
-	storage.Operator
+	*storetest.Store
 	err error
 }
 
-func (s inspected) Inspect(context.Context, storage.InspectParams) (storage.InspectResult, error) {
-	return storage.InspectResult{}, s.err
+func (s inspected) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (s inspected) Inspect(
+	context.Context, eventstore.InspectParams,
+) (eventstore.InspectResult, error) {
+	return eventstore.InspectResult{}, s.err
 }
 
 func TestReadinessNamesWhatADatabaseThatAnswersLacks(t *testing.T) {
@@ -63,7 +69,8 @@ func TestReadinessNamesWhatADatabaseThatAnswersLacks(t *testing.T) {
 		handlertx.ErrOutboxDenied:               grant,
 		errors.New(mysql + "'outbox'"):          grant,
 		errors.New(mysql + "`secret`.`outbox`"): grant,
-		adapter.Postgres{}.Check("shop"): "503 a setting or a policy of the database is wrong; " +
+		postgres.Description{}.Check(
+			"shop"): "503 a setting or a policy of the database is wrong; " +
 			"run verify",
 	} {
 		wantResponse(t, m.Readiness(inspected{err: err}), want)
@@ -82,7 +89,7 @@ func TestReadinessFollowsStartDatabaseAndShutdown(t *testing.T) {
 	wantResponse(t, ready, "200 ok")
 	wantResponse(t, m.Readiness(inspected{err: errors.New("user=secret")}),
 		"503 the database is unreachable or read-only")
-	wantResponse(t, m.Readiness(inspected{err: storage.ErrUnusable}),
+	wantResponse(t, m.Readiness(inspected{err: eventstore.ErrUnusable}),
 		"503 the tables do not match this release; run verify")
 	stop()
 	wantResponse(t, ready, "503 shutting down")

@@ -11,19 +11,24 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/health"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
 // stalling is a store, publisher and observer, one of whose methods does not respond.
 type stalling struct {
-	*outboxtest.MemStore
+	*memstore.Store
 	method string
 	until  context.Context // if set, the method ignores its own context
 }
+
+func (s stalling) Parts() storage.Parts { return storetest.Replace(s.Store, s) }
 
 func (s stalling) stall(ctx context.Context, method string) error {
 	if method != s.method {
@@ -40,11 +45,13 @@ func (s stalling) Publish(ctx context.Context, _ *outbox.Message) error {
 	return s.stall(ctx, "Publish")
 }
 
-func (s stalling) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
+func (s stalling) Read(
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
 	if err := s.stall(ctx, "Read"); err != nil {
-		return storage.ReadResult{}, err
+		return eventstore.ReadResult{}, err
 	}
-	return s.MemStore.Read(ctx, p)
+	return s.Store.Read(ctx, p)
 }
 
 func (s stalling) Observe(m metrics.Measurement) { _ = s.stall(s.until, m.Name) }
@@ -58,7 +65,7 @@ func TestRelayIsStuckOnlyIfACallIgnoresItsDeadline(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, stop := context.WithTimeout(t.Context(), 5*time.Minute)
 			defer stop()
-			s := stalling{MemStore: outboxtest.NewMemStore(1), method: test.method}
+			s := stalling{Store: memstore.New(1), method: test.method}
 			if test.stuck != "" {
 				s.until = ctx
 			}

@@ -7,8 +7,8 @@ import (
 	"net/http/httptest"
 	"strings"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 )
 
@@ -46,10 +46,10 @@ type ledgerStore struct {
 	idempotency.BaseStore
 	ledger
 	rows map[string]keystore.Record
-	bell storage.Doorbell
+	bell eventstore.Doorbell
 }
 
-func (s *ledgerStore) Doorbell() *storage.Doorbell                 { return &s.bell }
+func (s *ledgerStore) Doorbell() *eventstore.Doorbell              { return &s.bell }
 func (s *ledgerStore) SweepKeys(context.Context, int) (int, error) { return 0, nil }
 
 func (s *ledgerStore) ReadKey(_ context.Context, id []byte) (keystore.Record, error) {

@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // slowListing is a store that takes a while to find no dead messages.
@@ -19,6 +21,8 @@ type slowListing struct {
 	*memStore
 	calls atomic.Int64
 }
+
+func (s *slowListing) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
 
 func (s *slowListing) ListDeadMessages(
 	context.Context, inboxstore.ListDeadMessagesParams,

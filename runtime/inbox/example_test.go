@@ -7,9 +7,10 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/meminbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -67,11 +68,11 @@ func (s *warehouseStore) InTx(
 }
 
 func (*warehouseStore) Claim(
-	_ context.Context, tx *warehouse, p inboxstore.ClaimParams,
-) (inboxstore.ClaimResult, error) {
+	_ context.Context, tx *warehouse, p consumerstore.ClaimParams,
+) (consumerstore.ClaimResult, error) {
 	if tx.handled[p.Event] {
-		return inboxstore.ClaimResult{Claim: inboxstore.ClaimDuplicate}, nil
+		return consumerstore.ClaimResult{Claim: consumerstore.ClaimDuplicate}, nil
 	}
 	tx.handled[p.Event] = true
-	return inboxstore.ClaimResult{Claim: inboxstore.ClaimFresh}, nil
+	return consumerstore.ClaimResult{Claim: consumerstore.ClaimFresh}, nil
 }

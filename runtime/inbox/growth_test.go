@@ -11,9 +11,12 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // distant is a store with a number of connections, whose commits take time.
@@ -95,11 +98,13 @@ type scattered struct {
 	chunks  int
 }
 
+func (s *scattered) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
+
 func (s *scattered) Forget(
-	context.Context, inboxstore.ForgetParams,
-) (inboxstore.ForgetResult, error) {
+	context.Context, consumerstore.ForgetParams,
+) (consumerstore.ForgetResult, error) {
 	s.chunks++
-	return inboxstore.ForgetResult{Forgotten: s.expired[s.chunks-1], Next: uuid.New()}, nil
+	return consumerstore.ForgetResult{Forgotten: s.expired[s.chunks-1], Next: uuid.New()}, nil
 }
 
 func TestCleanUpStopsWhenFewRecordsHaveExpired(t *testing.T) {
@@ -117,11 +122,13 @@ type paged struct {
 	starts []byte
 }
 
+func (s *paged) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
+
 func (s *paged) Forget(
-	_ context.Context, p inboxstore.ForgetParams,
-) (inboxstore.ForgetResult, error) {
+	_ context.Context, p consumerstore.ForgetParams,
+) (consumerstore.ForgetResult, error) {
 	s.starts = append(s.starts, p.After[0])
-	return inboxstore.ForgetResult{Next: outbox.ID{p.After[0] + 1}, Random: outbox.ID{70}}, nil
+	return consumerstore.ForgetResult{Next: outbox.ID{p.After[0] + 1}, Random: outbox.ID{70}}, nil
 }
 
 func TestCleanUpOfANewProcessContinuesAtARandomChunk(t *testing.T) {

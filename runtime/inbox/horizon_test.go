@@ -7,9 +7,12 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // forgetfulStore has deleted the records of the events that it handled until a time.
@@ -18,10 +21,12 @@ type forgetfulStore struct {
 	until time.Time
 }
 
+func (s forgetfulStore) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
+
 func (s forgetfulStore) ReadHorizon(
-	context.Context, *memTx, inboxstore.ReadHorizonParams,
-) (inboxstore.ReadHorizonResult, error) {
-	return inboxstore.ReadHorizonResult{HandledAt: s.until}, nil
+	context.Context, *memTx, consumerstore.ReadHorizonParams,
+) (consumerstore.ReadHorizonResult, error) {
+	return consumerstore.ReadHorizonResult{HandledAt: s.until}, nil
 }
 
 // The broker's clock may be a second ahead of the database's, so a message that seems to have been

@@ -10,9 +10,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -26,7 +27,7 @@ func message(orderID string) *outbox.Message {
 	return &outbox.Message{
 		ID: uuid.New(), Type: "order.placed", Version: 1,
 		Payload: []byte(`{"order_id":"` + orderID + `"}`),
-		Headers: map[string]string{storage.HeaderTraceparent: traceparent},
+		Headers: map[string]string{eventstore.HeaderTraceparent: traceparent},
 	}
 }
 
@@ -201,7 +202,7 @@ func TestAPayloadThatCannotBeDecodedIsNotQuoted(t *testing.T) {
 func TestADuplicateRepairs(t *testing.T) {
 	t.Parallel()
 	s := newMemStore()
-	rings, stop := s.Doorbell().Wait()
+	rings, stop := parts.Of(s).Doorbell.Wait()
 	defer stop()
 	i := newInbox(s, record)
 	m := message("o1")
@@ -295,7 +296,7 @@ func TestAnInvalidTraceparentIsIgnored(t *testing.T) {
 	})
 	for _, invalid := range []string{"", "rubbish", "a\r\nb", " " + traceparent, "00-\xff"} {
 		m := message("o1")
-		m.Headers[storage.HeaderTraceparent] = invalid
+		m.Headers[eventstore.HeaderTraceparent] = invalid
 		expect(t, i, m, inbox.OutcomeApplied)
 	}
 }
@@ -304,7 +305,7 @@ func TestAFailedCommitIsAFailure(t *testing.T) {
 	t.Parallel()
 	s := newMemStore()
 	s.commitErr = errors.New("connection lost")
-	rings, stop := s.Doorbell().Wait()
+	rings, stop := parts.Of(s).Doorbell.Wait()
 	defer stop()
 	i := newInbox(s, record)
 	m := message("o1")

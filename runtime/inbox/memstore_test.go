@@ -5,8 +5,9 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/meminbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -18,7 +19,7 @@ type claimKey struct {
 // memStore is an inbox.Store in memory, beside it the effects of handlers, which commit and roll
 // back with it.
 type memStore struct {
-	meminbox.Store[*memTx]
+	meminbox.Store
 	commitErr error // what a commit fails with; nothing is kept then
 
 	mu      sync.Mutex
@@ -72,47 +73,47 @@ func (s *memStore) unlock(tx *memTx) {
 }
 
 func (s *memStore) Claim(
-	_ context.Context, tx *memTx, p inboxstore.ClaimParams,
-) (inboxstore.ClaimResult, error) {
+	_ context.Context, tx *memTx, p consumerstore.ClaimParams,
+) (consumerstore.ClaimResult, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := claimKey{p.Consumer, p.Event}
 	if s.locks[key] != nil {
-		return inboxstore.ClaimResult{Claim: inboxstore.ClaimInFlight}, nil
+		return consumerstore.ClaimResult{Claim: consumerstore.ClaimInFlight}, nil
 	}
 	s.locks[key] = tx
 	if s.handled[key] {
-		return inboxstore.ClaimResult{Claim: inboxstore.ClaimDuplicate}, nil
+		return consumerstore.ClaimResult{Claim: consumerstore.ClaimDuplicate}, nil
 	}
 	tx.claims = append(tx.claims, key)
-	return inboxstore.ClaimResult{Claim: inboxstore.ClaimFresh}, nil
+	return consumerstore.ClaimResult{Claim: consumerstore.ClaimFresh}, nil
 }
 
 func (s *memStore) BeginBatch(
-	_ context.Context, tx *memTx, _ inboxstore.BeginBatchParams,
-) (inboxstore.BeginBatchResult, error) {
-	next := func(ctx context.Context, p inboxstore.ClaimParams) (bool, error) {
+	_ context.Context, tx *memTx, _ consumerstore.BeginBatchParams,
+) (consumerstore.BeginBatchResult, error) {
+	next := func(ctx context.Context, p consumerstore.ClaimParams) (bool, error) {
 		r, err := s.Claim(ctx, tx, p)
-		return r.Claim == inboxstore.ClaimFresh, err
+		return r.Claim == consumerstore.ClaimFresh, err
 	}
-	return inboxstore.BeginBatchResult{Next: next}, nil
+	return consumerstore.BeginBatchResult{Next: next}, nil
 }
 
 func (s *memStore) Handled(
-	_ context.Context, p inboxstore.HandledParams,
-) (inboxstore.HandledResult, error) {
+	_ context.Context, p consumerstore.HandledParams,
+) (consumerstore.HandledResult, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return inboxstore.HandledResult{Handled: s.handled[claimKey{p.Consumer, p.Event}]}, nil
+	return consumerstore.HandledResult{Handled: s.handled[claimKey{p.Consumer, p.Event}]}, nil
 }
 
 func (s *memStore) Redispatch(
-	_ context.Context, tx *memTx, p inboxstore.RedispatchParams,
-) (inboxstore.RedispatchResult, error) {
+	_ context.Context, tx *memTx, p consumerstore.RedispatchParams,
+) (consumerstore.RedispatchResult, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	tx.redispatched = append(tx.redispatched, p.Causation)
-	return inboxstore.RedispatchResult{Due: s.pending[p.Causation]}, nil
+	return consumerstore.RedispatchResult{Due: s.pending[p.Causation]}, nil
 }
 
 func (s *memStore) applied() []string {

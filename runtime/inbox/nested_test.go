@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/meminbox"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -19,7 +20,7 @@ func inboxCalling(consumer string, c Config, handle func(context.Context)) *Inbo
 		handle(ctx)
 		return nil
 	}
-	return New(consumer, new(meminbox.Store[int]),
+	return New(consumer, storetest.Typed[int](new(meminbox.Store)),
 		map[string]Route[int]{"paid@1": route}).Configure(c)
 }
 
@@ -29,33 +30,33 @@ func TestHandlerCanPassItsContextToAnotherInbox(t *testing.T) {
 	var outer *Inbox[int]
 	inner := inboxCalling("inner", config, nil)
 	outer = inboxCalling("outer", config, func(ctx context.Context) {
-		if inner.isSuspect(ctx, m) {
+		if inner.engine.isSuspect(ctx, m) {
 			t.Error("the inner inbox would wait for the outer one's isolation")
 		}
-		if p, _ := inner.takePlace(ctx, m); p != nil {
+		if p, _ := inner.engine.takePlace(ctx, m); p != nil {
 			t.Error("the inner inbox took the outer one's place in the run")
 		}
 		other := &outbox.Message{ID: uuid.New()}
-		if inner.stored.PassOf(ctx, m) != (waiting.Pass{}) ||
-			outer.stored.PassOf(ctx, other) != (waiting.Pass{}) {
+		if inner.engine.stored.PassOf(ctx, m) != (waiting.Pass{}) ||
+			outer.engine.stored.PassOf(ctx, other) != (waiting.Pass{}) {
 			t.Error("another consumer or event may pass the hold")
 		}
-		if got, _ := inner.isOld(ctx); !got.Equal(published) {
+		if got, _ := inner.engine.isOld(ctx); !got.Equal(published) {
 			t.Errorf("got the publish time %v, want %v", got, published)
 		}
-		nested := inner.stored.PassingHold(ContextWithRedelivery(ctx), m)
+		nested := inner.engine.stored.PassingHold(ContextWithRedelivery(ctx), m)
 		if !delivery.From(nested).Redelivered || delivery.From(ctx).Redelivered ||
-			outer.stored.PassOf(ctx, m) == (waiting.Pass{}) {
+			outer.engine.stored.PassOf(ctx, m) == (waiting.Pass{}) {
 			t.Error("the inner delivery changed the outer one")
 		}
 	})
 	attempts := []func(context.Context) (Outcome, error){
 		func(ctx context.Context) (Outcome, error) {
-			return outer.Handle(ContextWithRedelivery(outer.stored.PassingHold(ctx, m)), m)
+			return outer.Handle(ContextWithRedelivery(outer.engine.stored.PassingHold(ctx, m)), m)
 		},
 	}
 	got := HandleRun(ContextWithPublishTime(t.Context(), published), slices.Values(attempts))
-	if got[0] != (inboxstore.Result{Outcome: OutcomeApplied}) {
+	if got[0] != (Result{Outcome: OutcomeApplied}) {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -6,8 +6,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -15,7 +16,7 @@ import (
 func TestNoticesKeepTheirStoredForm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, s := t.Context(),
-			countingStore{newMemStore(), map[inboxstore.ReadAttemptsParams]int32{}}
+			countingStore{newMemStore(), map[consumerstore.ReadAttemptsParams]int32{}}
 		routes := map[string]inbox.Route[*memTx]{"order.placed@1": inbox.RouteTo(record)}
 		i := inbox.New("books", s, routes).Configure(inbox.Config{
 			Catalogue: inbox.Catalogue{Service: "orders", Former: []string{"order.paid"}},

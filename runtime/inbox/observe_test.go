@@ -9,10 +9,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // counts is an Observer that counts measurements.
@@ -50,15 +52,17 @@ func TestWhatConsumersMeasure(t *testing.T) {
 }
 
 // uncountable is a store with so many dead messages that a full count times out.
-type uncountable struct{ inbox.Store[*memTx] }
+type uncountable struct{ *storetest.Store }
+
+func (s uncountable) Parts() storage.Parts { return s.ReplacedBy(s) }
 
 func (uncountable) CountDeadMessages(
-	_ context.Context, p inboxstore.CountDeadMessagesParams,
-) (r inboxstore.CountDeadMessagesResult, _ error) {
+	_ context.Context, p consumerstore.CountDeadMessagesParams,
+) (r consumerstore.CountDeadMessagesResult, _ error) {
 	if p.Limit == math.MaxInt32 {
 		return r, context.DeadlineExceeded
 	}
-	r.Counts = []inboxstore.DeadMessageCount{{Messages: p.Limit}}
+	r.Counts = []consumerstore.DeadMessageCount{{Messages: p.Limit}}
 	return r, nil
 }
 
@@ -69,7 +73,8 @@ func (g gauges) Observe(m metrics.Measurement) { g[fmt.Sprint(m.Name, m.LabelVal
 
 func TestInboxReportsAnIncompleteCount(t *testing.T) {
 	t.Parallel()
-	for want, store := range []inbox.Store[*memTx]{newMemStore(), uncountable{newMemStore()}} {
+	for want, store := range []inbox.Store[*memTx]{newMemStore(),
+		storetest.Typed[*memTx](uncountable{storetest.Of(newMemStore())})} {
 		observed := gauges{}
 		routes := map[string]inbox.Route[*memTx]{"order.placed@1": inbox.RouteTo(record)}
 		i := inbox.New("stock", store, routes).Observe(observed)

@@ -12,11 +12,14 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestKeepSlowSetsSparesBatchesAndSets(t *testing.T) {
@@ -37,7 +40,7 @@ func TestKeepSlowSetsSparesBatchesAndSets(t *testing.T) {
 func TestRefusalOfAHangingMessageKeepsItsTimeout(t *testing.T) {
 	hang := func(string) time.Duration { return time.Hour }
 	eachConfig(t, []inbox.Config{{CancelSlowAfter: time.Second}}, hang, func(s *sharing) {
-		inbox.NewRetrier(s.Inbox, inboxstore.RetryConfig{Slots: make(chan struct{}, 4)})
+		inbox.NewRetrier(s.Inbox, inbox.RetryConfig{Slots: make(chan struct{}, 4)})
 		var refusals atomic.Int32
 		for range 4 {
 			m := &outbox.Message{ID: uuid.New(), Type: "x", Version: 1}
@@ -68,11 +71,13 @@ type samplingStore struct {
 	begun atomic.Int32
 }
 
+func (s *samplingStore) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
+
 func (s *samplingStore) BeginAttempt(
-	context.Context, inboxstore.BeginAttemptParams,
-) (inboxstore.BeginAttemptResult, error) {
+	context.Context, consumerstore.BeginAttemptParams,
+) (consumerstore.BeginAttemptResult, error) {
 	s.begun.Add(1)
-	return inboxstore.BeginAttemptResult{Begun: true}, nil
+	return consumerstore.BeginAttemptResult{Begun: true}, nil
 }
 
 func TestOrdinaryRedeliveriesKeepTheirSetsAndFewAreCounted(t *testing.T) {

@@ -8,34 +8,39 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // countingStore keeps counts that never age, as after its clock was set back.
 type countingStore struct {
 	*memStore
-	counts map[inboxstore.ReadAttemptsParams]int32
+	counts map[consumerstore.ReadAttemptsParams]int32
 }
 
+func (s countingStore) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
+
 func (s countingStore) CountFailure(
-	_ context.Context, _ *memTx, p inboxstore.CountFailureParams,
-) (inboxstore.CountFailureResult, error) {
-	s.counts[inboxstore.ReadAttemptsParams(p)]++
-	return inboxstore.CountFailureResult{Attempts: s.counts[inboxstore.ReadAttemptsParams(p)]}, nil
+	_ context.Context, _ *memTx, p consumerstore.CountFailureParams,
+) (consumerstore.CountFailureResult, error) {
+	s.counts[consumerstore.ReadAttemptsParams(p)]++
+	return consumerstore.CountFailureResult{Attempts: s.counts[consumerstore.ReadAttemptsParams(
+		p)]}, nil
 }
 
 func (s countingStore) ReadAttempts(
-	_ context.Context, p inboxstore.ReadAttemptsParams,
-) (inboxstore.ReadAttemptsResult, error) {
-	return inboxstore.ReadAttemptsResult{Attempts: s.counts[p]}, nil
+	_ context.Context, p consumerstore.ReadAttemptsParams,
+) (consumerstore.ReadAttemptsResult, error) {
+	return consumerstore.ReadAttemptsResult{Attempts: s.counts[p]}, nil
 }
 
 func TestUnhandledImportedEventWaitsOnlyWhileItMayBeHandled(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := countingStore{newMemStore(), map[inboxstore.ReadAttemptsParams]int32{}}
+		s := countingStore{newMemStore(), map[consumerstore.ReadAttemptsParams]int32{}}
 		start := func(handles string) *inbox.Inbox[*memTx] {
 			routes := map[string]inbox.Route[*memTx]{handles: inbox.RouteTo(record)}
 			return inbox.New("books", s, routes).Configure(inbox.Config{
@@ -63,7 +68,7 @@ func TestUnhandledImportedEventWaitsOnlyWhileItMayBeHandled(t *testing.T) {
 				t.Fatal(err)
 			}
 			waits("ledger.posted", true)
-			time.Sleep(inboxstore.UpkeepInterval)
+			time.Sleep(consumerstore.UpkeepInterval)
 		}
 		time.Sleep(time.Minute)
 		waits("ledger.posted", false)
@@ -75,7 +80,7 @@ func TestIdleReleaseCountsUntilItMissesAPoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		limits := &env.Resources{PollInterval: func() time.Duration { return time.Second }}
 		ctx := env.With(t.Context(), env.Env{Shared: limits})
-		s := countingStore{newMemStore(), map[inboxstore.ReadAttemptsParams]int32{}}
+		s := countingStore{newMemStore(), map[consumerstore.ReadAttemptsParams]int32{}}
 		start := func(handles string) *inbox.Inbox[*memTx] {
 			routes := map[string]inbox.Route[*memTx]{handles: inbox.RouteTo(record)}
 			return inbox.New("books", s, routes).Configure(
@@ -113,17 +118,19 @@ type parkingStore struct {
 	parked *int
 }
 
+func (s parkingStore) Parts() storage.Parts { return storetest.Replace(s.countingStore, s) }
+
 func (s parkingStore) AddDeadMessage(
-	context.Context, *memTx, inboxstore.AddDeadMessageParams,
-) (inboxstore.AddDeadMessageResult, error) {
+	context.Context, *memTx, consumerstore.AddDeadMessageParams,
+) (consumerstore.AddDeadMessageResult, error) {
 	*s.parked++
-	return inboxstore.AddDeadMessageResult{}, nil
+	return consumerstore.AddDeadMessageResult{}, nil
 }
 
 func TestEventOfARolledBackReleaseFreesItsKey(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		counts := countingStore{newMemStore(), map[inboxstore.ReadAttemptsParams]int32{}}
+		counts := countingStore{newMemStore(), map[consumerstore.ReadAttemptsParams]int32{}}
 		s := parkingStore{counts, new(int)}
 		start := func(knows ...string) inbox.Handler {
 			routes := map[string]inbox.Route[*memTx]{"order.placed@1": inbox.RouteTo(record)}
@@ -152,9 +159,11 @@ type slowStore struct {
 	release chan struct{}
 }
 
+func (s slowStore) Parts() storage.Parts { return storetest.Replace(s.countingStore, s) }
+
 func (s slowStore) CountFailure(
-	ctx context.Context, tx *memTx, p inboxstore.CountFailureParams,
-) (inboxstore.CountFailureResult, error) {
+	ctx context.Context, tx *memTx, p consumerstore.CountFailureParams,
+) (consumerstore.CountFailureResult, error) {
 	<-s.release
 	return s.countingStore.CountFailure(ctx, tx, p)
 }
@@ -162,7 +171,7 @@ func (s slowStore) CountFailure(
 func TestReplicaHandlesNothingBeforeItsFirstNotice(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		counts := countingStore{newMemStore(), map[inboxstore.ReadAttemptsParams]int32{}}
+		counts := countingStore{newMemStore(), map[consumerstore.ReadAttemptsParams]int32{}}
 		s := slowStore{counts, make(chan struct{})}
 		notices := -1
 		i := inbox.New("books", s, map[string]inbox.Route[*memTx]{

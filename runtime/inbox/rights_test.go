@@ -8,17 +8,23 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 type withoutGrant struct{ *memStore }
 
+func (s withoutGrant) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
+
 func (withoutGrant) CountFailure(
-	context.Context, *memTx, inboxstore.CountFailureParams,
-) (inboxstore.CountFailureResult, error) {
-	return inboxstore.CountFailureResult{}, errors.New("Error 1142 (42000): INSERT command denied")
+	context.Context, *memTx, consumerstore.CountFailureParams,
+) (consumerstore.CountFailureResult, error) {
+	return consumerstore.CountFailureResult{},
+		errors.New("Error 1142 (42000): INSERT command denied")
 }
 
 // The test is not parallel, because it reads the default logger.

@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

@@ -12,10 +12,13 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // sharing is a consumer of batches or sets whose handler takes as long as work says.
@@ -127,11 +130,13 @@ func TestShortTimeoutCostsAHealthyMessageAtMostOneDelivery(t *testing.T) {
 // lockedStore is a store whose inbox table is locked, as by a migration.
 type lockedStore struct{ *memStore }
 
+func (s lockedStore) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
+
 func (lockedStore) Claim(
-	ctx context.Context, _ *memTx, _ inboxstore.ClaimParams,
-) (inboxstore.ClaimResult, error) {
+	ctx context.Context, _ *memTx, _ consumerstore.ClaimParams,
+) (consumerstore.ClaimResult, error) {
 	<-ctx.Done()
-	return inboxstore.ClaimResult{}, ctx.Err()
+	return consumerstore.ClaimResult{}, ctx.Err()
 }
 
 func TestTimeoutInTheDatabaseIsNotBlamedOnOtherMessages(t *testing.T) {

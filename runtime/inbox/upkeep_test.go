@@ -10,8 +10,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // ailing is an inbox whose upkeep fails until a time.
@@ -50,14 +52,16 @@ type unforgetting struct {
 	calls int
 }
 
+func (s *unforgetting) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
+
 func (s *unforgetting) Forget(
-	context.Context, inboxstore.ForgetParams,
-) (inboxstore.ForgetResult, error) {
+	context.Context, consumerstore.ForgetParams,
+) (consumerstore.ForgetResult, error) {
 	s.calls++
 	if s.calls == 1 {
-		return inboxstore.ForgetResult{}, errors.New("no database")
+		return consumerstore.ForgetResult{}, errors.New("no database")
 	}
-	return inboxstore.ForgetResult{}, nil
+	return consumerstore.ForgetResult{}, nil
 }
 
 func TestNextUpkeepRepeatsFailedPruning(t *testing.T) {

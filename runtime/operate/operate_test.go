@@ -12,25 +12,29 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
 // world has a store in memory, and calls commands on it.
 type world struct {
 	*testing.T
-	store *outboxtest.MemStore
+	store *memstore.Store
 	types []outbox.PayloadType
 }
 
 func newWorld(t *testing.T) *world {
 	t.Parallel()
 	return &world{
-		T: t, store: outboxtest.NewMemStore(4),
+		T: t, store: memstore.New(4),
 		types: []outbox.PayloadType{outbox.PayloadTypeOf[outboxtest.Event]("n")},
 	}
 }
@@ -47,19 +51,19 @@ func (w *world) kill(events ...outbox.Event) []outbox.ID {
 	w.Helper()
 	ids := w.enqueue(events...)
 	relay := uuid.New()
-	_, err := w.store.Join(w.Context(), storage.JoinParams{Relay: relay, Lease: time.Minute})
+	_, err := w.store.Join(w.Context(), eventstore.JoinParams{Relay: relay, Lease: time.Minute})
 	w.must(err)
-	taken, err := w.store.Take(w.Context(), storage.TakeParams{Relay: relay, Max: 4})
+	taken, err := w.store.Take(w.Context(), eventstore.TakeParams{Relay: relay, Max: 4})
 	w.must(err)
-	p := storage.SettleParams{Relay: relay, Owned: taken.Owned}
+	p := eventstore.SettleParams{Relay: relay, Owned: taken.Owned}
 	for _, i := range w.store.Pending() {
-		p.DeadLetters = append(p.DeadLetters, storage.DeadLetterMove{
+		p.DeadLetters = append(p.DeadLetters, eventstore.DeadLetterMove{
 			Position: i.Position, Attempts: 12, Error: "refused: \x1b[2Jno stream",
 		})
 	}
 	_, err = w.store.Settle(w.Context(), p)
 	w.must(err)
-	_, err = w.store.Leave(w.Context(), storage.LeaveParams{Relay: relay})
+	_, err = w.store.Leave(w.Context(), eventstore.LeaveParams{Relay: relay})
 	w.must(err)
 	return ids
 }
@@ -145,7 +149,7 @@ func TestWhatDiesAgainIsNotReplayedForEver(t *testing.T) {
 	for n := range int64(10) {
 		w.kill(outboxtest.Event{Entity: "a", N: n})
 	}
-	stubborn := stubbornStore{MemStore: w.store, again: func() { w.kill() }}
+	stubborn := stubbornStore{Store: w.store, again: func() { w.kill() }}
 	code := operate.Run(t.Context(), servicetest.OnStore(stubborn), operate.Process{
 		Args:   strings.Fields("dead replay --all --rate 40 --write --reason test"),
 		Stdout: t.Output(), Stderr: t.Output(), User: "ada",
@@ -163,38 +167,42 @@ func TestWhatDiesAgainIsNotReplayedForEver(t *testing.T) {
 }
 
 type stubbornStore struct {
-	*outboxtest.MemStore
+	*memstore.Store
 	again func()
 }
+
+func (s stubbornStore) Parts() storage.Parts { return storetest.Replace(s.Store, s) }
 
 func (s stubbornStore) ReplayDeadLetters(
 	ctx context.Context, p storage.ReplayDeadLettersParams,
 ) (storage.ReplayDeadLettersResult, error) {
-	r, err := s.MemStore.ReplayDeadLetters(ctx, p)
+	r, err := s.Store.ReplayDeadLetters(ctx, p)
 	s.again()
 	return r, err
 }
 
 // interrupting is interrupted by its first replay, and refuses what comes with an ended context.
 type interrupting struct {
-	*outboxtest.MemStore
+	*memstore.Store
 	interrupt func()
 }
+
+func (s interrupting) Parts() storage.Parts { return storetest.Replace(s.Store, s) }
 
 func (s interrupting) ReplayDeadLetters(
 	ctx context.Context, p storage.ReplayDeadLettersParams,
 ) (storage.ReplayDeadLettersResult, error) {
 	defer s.interrupt()
-	return s.MemStore.ReplayDeadLetters(ctx, p)
+	return s.Store.ReplayDeadLetters(ctx, p)
 }
 
 func (s interrupting) RecordAction(
-	ctx context.Context, p storage.RecordActionParams,
-) (storage.RecordActionResult, error) {
+	ctx context.Context, p eventstore.RecordActionParams,
+) (eventstore.RecordActionResult, error) {
 	if err := ctx.Err(); err != nil {
-		return storage.RecordActionResult{}, err
+		return eventstore.RecordActionResult{}, err
 	}
-	return s.MemStore.RecordAction(ctx, p)
+	return s.Store.RecordAction(ctx, p)
 }
 
 func TestAnInterruptedReplaySaysHowFarItCame(t *testing.T) {
@@ -417,10 +425,10 @@ func TestNoConsumerHasBlanksInItsName(t *testing.T) {
 func TestStatusSaysWhichTopicsCannotBeReached(t *testing.T) {
 	w := newWorld(t)
 	relay := uuid.New()
-	_, err := w.store.Join(t.Context(), storage.JoinParams{Relay: relay, Lease: time.Minute})
+	_, err := w.store.Join(t.Context(), eventstore.JoinParams{Relay: relay, Lease: time.Minute})
 	w.must(err)
-	_, err = w.store.ReportUnreachable(t.Context(), storage.ReportUnreachableParams{
-		Relay: relay, Topics: []storage.UnreachableTopic{
+	_, err = w.store.ReportUnreachable(t.Context(), eventstore.ReportUnreachableParams{
+		Relay: relay, Topics: []eventstore.UnreachableTopic{
 			{Topic: "orders", For: 3 * time.Hour, Error: "no stream"},
 		},
 	})

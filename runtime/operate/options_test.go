@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -37,7 +38,7 @@ func TestRunRejectsInvalidOptions(t *testing.T) {
 	}
 	defer taken.Close()
 	c := Config{Service: service.Config{
-		Store: outboxtest.NewMemStore(1), Handlers: binding.Set{Service: "shop"},
+		Store: memstore.New(1), Handlers: binding.Set{Service: "shop"},
 		Transport: publishing{},
 	}}
 	for _, test := range [][3]string{

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/runtime/outboxtest"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
@@ -27,7 +27,7 @@ func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("the disk is f
 
 func TestFailedJSONOutputFailsTheCommand(t *testing.T) {
 	var stderr strings.Builder
-	c := Config{Service: service.Config{Store: outboxtest.NewMemStore(1)}}
+	c := Config{Service: service.Config{Store: memstore.New(1)}}
 	code := Run(t.Context(), c,
 		Process{Args: []string{"status", "--json"}, Stdout: fullDisk{}, Stderr: &stderr})
 	if code != ExitFailed || stderr.String() != "the disk is full\n" {

@@ -6,27 +6,28 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
 type secondStore struct {
-	*outboxtest.MemStore
-	doorbell storage.Doorbell
+	*memstore.Store
+	doorbell eventstore.Doorbell
 }
 
-func (s *secondStore) Doorbell() *storage.Doorbell { return &s.doorbell }
+func (s *secondStore) Doorbell() *eventstore.Doorbell { return &s.doorbell }
 
 func TestRelayStoreIsWokenByEnqueuesOnTheMainStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{T: t, store: outboxtest.NewMemStore(1)}
+		w := &world{T: t, store: memstore.New(1)}
 		var broker outboxtest.RecordingPublisher
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan int)
 		c := servicetest.OnBroker(w.store, servicetest.Publishing(&broker), nil)
-		c.Service.RelayStore = &secondStore{MemStore: w.store}
+		c.Service.RelayStore = &secondStore{Store: w.store}
 		go func() {
 			ended <- operate.Run(ctx, c,
 				operate.Process{Args: []string{"relay", "--poll-interval=1h"}, Stderr: t.Output()})

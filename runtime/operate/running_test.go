@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -56,7 +57,7 @@ func consume(
 		}
 		return run, nil
 	}
-	c := servicetest.OnBroker(outboxtest.NewMemStore(1),
+	c := servicetest.OnBroker(memstore.New(1),
 		&servicetest.Transport{Subscribe: subscribe}, nil, "billing", "stock")
 
 	var errs strings.Builder
@@ -118,7 +119,7 @@ func TestRunStopsTheRelayWhenAConsumerFails(t *testing.T) {
 	broker := servicetest.Publishing(new(outboxtest.RecordingPublisher))
 	broker.Setup = func(context.Context) error { setups++; return nil }
 	broker.Subscribe = func(string) (subscriberFunc, error) { return nil, errors.New("denied") }
-	c := servicetest.OnBroker(outboxtest.NewMemStore(1), broker, nil, "stock")
+	c := servicetest.OnBroker(memstore.New(1), broker, nil, "stock")
 
 	var out strings.Builder
 	code := operate.Run(t.Context(), c,

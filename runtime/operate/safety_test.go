@@ -12,10 +12,13 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -105,7 +108,7 @@ func TestDeadReplayKeepsOrderAndPolicyAfterATrial(t *testing.T) {
 	w.kill()
 	w.run(operate.ExitOK, "dead replay --all --rate 7 --write --reason fixed") // one per batch
 	got := w.store.Pending()
-	slices.SortFunc(got, func(a, b storage.Item) int { return int(a.Seq - b.Seq) })
+	slices.SortFunc(got, func(a, b eventstore.Item) int { return int(a.Seq - b.Seq) })
 	if len(got) != 2 || got[0].ID != ids[0] || got[0].Policy.MaxAttempts != 99 {
 		t.Errorf("got %v, want %v with 99 attempts each", got, ids)
 	}
@@ -113,17 +116,19 @@ func TestDeadReplayKeepsOrderAndPolicyAfterATrial(t *testing.T) {
 
 // lockedStore skips the rows to purge until a given time.
 type lockedStore struct {
-	*outboxtest.MemStore
+	*memstore.Store
 	until time.Time
 }
 
+func (s lockedStore) Parts() storage.Parts { return storetest.Replace(s.Store, s) }
+
 func (s lockedStore) Purge(
-	ctx context.Context, p storage.PurgeParams,
-) (storage.PurgeResult, error) {
+	ctx context.Context, p eventstore.PurgeParams,
+) (eventstore.PurgeResult, error) {
 	if !p.CountOnly && time.Now().Before(s.until) {
-		return storage.PurgeResult{}, nil
+		return eventstore.PurgeResult{}, nil
 	}
-	return s.MemStore.Purge(ctx, p)
+	return s.Store.Purge(ctx, p)
 }
 
 // runWith is like run for a given configuration, and returns both streams together.
@@ -139,7 +144,7 @@ func (w *world) runWith(c operate.Config, want int, line string) string {
 
 func TestPurgeWaitsForLockedRowsOrFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{T: t, store: outboxtest.NewMemStore(4)}
+		w := &world{T: t, store: memstore.New(4)}
 		w.kill(outboxtest.Event{Entity: "a"})
 		time.Sleep(time.Hour)
 		c := servicetest.OnStore(lockedStore{w.store, time.Now().Add(15 * time.Second)})

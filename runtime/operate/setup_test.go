@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
 func TestSetupIsRetriedOnlyWhileTheBrokerIsUnreachable(t *testing.T) {
@@ -36,7 +36,7 @@ func TestSetupIsRetriedOnlyWhileTheBrokerIsUnreachable(t *testing.T) {
 				},
 				Subscribe: func(string) (subscriberFunc, error) { return nil, connecting },
 			}
-			c := servicetest.OnBroker(outboxtest.NewMemStore(1), broker, nil, "a")
+			c := servicetest.OnBroker(memstore.New(1), broker, nil, "a")
 			code := operate.Run(ctx, c, operate.Process{Args: []string{command}, Stderr: &stderr})
 			cancel()
 			if len(results) > 0 || !strings.Contains(stderr.String(), want) ||

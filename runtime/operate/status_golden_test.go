@@ -14,16 +14,17 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
@@ -42,8 +43,8 @@ func TestStatusMatchesItsGoldenFile(t *testing.T) {
 		}{
 			{"a busy store", "status", busy},
 			{"a busy store", "status --shards --all", busy},
-			{"an empty store", "status", servicetest.OnStore(outboxtest.NewMemStore(2))},
-			{"an empty store", "status --shards", servicetest.OnStore(outboxtest.NewMemStore(2))},
+			{"an empty store", "status", servicetest.OnStore(memstore.New(2))},
+			{"an empty store", "status --shards", servicetest.OnStore(memstore.New(2))},
 			{"several stores", "status", withStores("north", "down")},
 			{"no stores", "status", withStores()},
 		} {
@@ -89,70 +90,72 @@ func withStores(names ...string) operate.Config {
 // busyStore has something for each section of status. The embedded interfaces are nil, because
 // status calls only the methods below.
 type busyStore struct {
-	*outboxtest.MemStore
+	*memstore.Store
 	unusedMethods
 }
 
 type unusedMethods struct {
 	deeperMethods
-	storage.NamedStore
+	eventstore.NamedStore
 }
 
 // deeperMethods has the methods that would otherwise conflict with those of the MemStore.
 type deeperMethods struct {
-	inboxstore.Operator
-	storage.CaptureStore
+	consumerstore.Operator
+	eventstore.CaptureStore
 }
 
-func newBusyStore() busyStore { return busyStore{MemStore: outboxtest.NewMemStore(2)} }
+func newBusyStore() busyStore { return busyStore{Store: memstore.New(2)} }
 
 func ago(d time.Duration) time.Time { return time.Now().Add(-d) }
 
-func (busyStore) Identify(context.Context, storage.IdentifyParams) (storage.Identity, error) {
-	return storage.Identity{Name: "north"}, nil
+func (busyStore) Identify(context.Context, eventstore.IdentifyParams) (eventstore.Identity, error) {
+	return eventstore.Identity{Name: "north"}, nil
 }
 
 func (busyStore) CountEvents(
-	_ context.Context, p storage.CountEventsParams,
-) (storage.CountEventsResult, error) {
-	return storage.CountEventsResult{Counts: []storage.EventCount{{
+	_ context.Context, p eventstore.CountEventsParams,
+) (eventstore.CountEventsResult, error) {
+	return eventstore.CountEventsResult{Counts: []eventstore.EventCount{{
 		State: p.State, Topic: "orders", Type: "order.placed", Version: 1, Events: len(p.State),
 		Oldest: ago(90 * time.Second),
 	}}}, nil
 }
 
 func (busyStore) ListShards(
-	context.Context, storage.ListShardsParams,
-) (storage.ListShardsResult, error) {
-	shards := []storage.ShardStatus{{Relay: outbox.ID{1}, Alive: true}, {Shard: 1}}
-	return storage.ListShardsResult{Shards: shards}, nil
+	context.Context, eventstore.ListShardsParams,
+) (eventstore.ListShardsResult, error) {
+	shards := []eventstore.ShardStatus{{Relay: outbox.ID{1}, Alive: true}, {Shard: 1}}
+	return eventstore.ListShardsResult{Shards: shards}, nil
 }
 
 func (busyStore) ListUnreachable(
-	context.Context, storage.ListUnreachableParams,
-) (storage.ListUnreachableResult, error) {
-	return storage.ListUnreachableResult{Topics: []storage.UnreachableTopic{
+	context.Context, eventstore.ListUnreachableParams,
+) (eventstore.ListUnreachableResult, error) {
+	return eventstore.ListUnreachableResult{Topics: []eventstore.UnreachableTopic{
 		{Relay: outbox.ID{1}, Topic: "orders", For: time.Minute, Error: "no stream"},
 	}}, nil
 }
 
 func (busyStore) InspectCapture(
-	context.Context, storage.InspectCaptureParams,
-) (storage.InspectCaptureResult, error) {
-	return storage.InspectCaptureResult{Slots: []storage.Slot{{Name: "shop_1", Lag: 3 << 20}}}, nil
+	context.Context, eventstore.InspectCaptureParams,
+) (eventstore.InspectCaptureResult, error) {
+	return eventstore.InspectCaptureResult{Slots: []eventstore.Slot{{Name: "shop_1",
+		Lag: 3 << 20}}}, nil
 }
 
 func (busyStore) CountDeadMessages(
-	_ context.Context, p inboxstore.CountDeadMessagesParams,
-) (inboxstore.CountDeadMessagesResult, error) {
-	count := inboxstore.DeadMessageCount{
+	_ context.Context, p consumerstore.CountDeadMessagesParams,
+) (consumerstore.CountDeadMessagesResult, error) {
+	count := consumerstore.DeadMessageCount{
 		Consumer: "stock", Type: "order.placed", Version: 1, Messages: 3, Blocking: 1,
 		Oldest: ago(2 * time.Hour),
 	}
 	if p.Filter.State == inboxstore.StateWaiting {
 		count.Waiting, count.Retrying = 3, 1
 	}
-	return inboxstore.CountDeadMessagesResult{Counts: []inboxstore.DeadMessageCount{count}}, nil
+	return consumerstore.CountDeadMessagesResult{Counts: []consumerstore.DeadMessageCount{count}},
+		nil
 }
 
 func (busyStore) ListDeadMessages(
@@ -161,9 +164,9 @@ func (busyStore) ListDeadMessages(
 	return inboxstore.ListDeadMessagesResult{}, nil
 }
 
-func (busyStore) SaveProcess(context.Context, storage.Process) error { return nil }
+func (busyStore) SaveProcess(context.Context, eventstore.Process) error { return nil }
 
-func (busyStore) ListProcesses(context.Context) ([]storage.Process, error) {
+func (busyStore) ListProcesses(context.Context) ([]eventstore.Process, error) {
 	lag := 2000
 	p := survey.Process{
 		Name: "host:1", Roles: []string{"relay", "consume"},
@@ -180,7 +183,7 @@ func (busyStore) ListProcesses(context.Context) ([]storage.Process, error) {
 		p.Ignored = append(p.Ignored, survey.IgnoredCount{Ignored: kind, Messages: n + 1})
 	}
 	report, err := json.Marshal(p)
-	return []storage.Process{{Report: string(report), Age: 5 * time.Second}}, err
+	return []eventstore.Process{{Report: string(report), Age: 5 * time.Second}}, err
 }
 
 func (busyStore) JobStore() jobstore.DB { return busyJobs{} }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -53,7 +54,7 @@ func (p *batches) largest() (n int) {
 // was acknowledged.
 func publishAll(t *testing.T, p *batches, keys, each int) ([]outbox.Message, outbox.Stats) {
 	t.Helper()
-	store := outboxtest.NewMemStore(16)
+	store := memstore.New(16)
 	tx := store.Begin()
 	var events []outbox.Event
 	for n := range each {

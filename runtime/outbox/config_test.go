@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 func TestConfigDefaultsAreValid(t *testing.T) {
@@ -110,7 +110,7 @@ func TestErrorTextFitsATextColumn(t *testing.T) {
 		strings.Repeat("a", 1000):        strings.Repeat("a", 1000),
 		strings.Repeat("a", 1000) + "bc": strings.Repeat("a", 1000) + "…",
 	} {
-		if got := storage.ErrorText(textError(in)); got != want {
+		if got := eventstore.ErrorText(textError(in)); got != want {
 			t.Errorf("%.20q: got %.20q (%d bytes), want %d", in, got, len(got), len(want))
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -18,7 +19,7 @@ import (
 type refusingTopic struct {
 	*outbox.Relay
 	t      *testing.T
-	store  *outboxtest.MemStore
+	store  *memstore.Store
 	answer func(key string) error
 }
 
@@ -27,7 +28,7 @@ func (r *refusingTopic) Publish(_ context.Context, m *outbox.Message) error {
 }
 
 func startRefusing(t *testing.T, answer func(key string) error) *refusingTopic {
-	r := &refusingTopic{t: t, store: outboxtest.NewMemStore(16), answer: answer}
+	r := &refusingTopic{t: t, store: memstore.New(16), answer: answer}
 	var err error
 	r.Relay, err = outbox.NewRelay(r.store, r, outbox.Config{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {

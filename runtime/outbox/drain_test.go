@@ -8,9 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // stuck is a broker that answers nothing before a publish is cancelled.
@@ -26,7 +28,7 @@ func (s stuck) Publish(ctx context.Context, _ *outbox.Message) error {
 // hour.
 func TestRunWaitsNoLongerThanTheDrainTimeout(t *testing.T) {
 	t.Parallel()
-	store := outboxtest.NewMemStore(1)
+	store := memstore.New(1)
 	tx := store.Begin()
 	if _, err := tx.Enqueue(t.Context(), []outbox.Event{LampSwitched{Room: "hall"}}); err != nil {
 		t.Fatal(err)
@@ -57,20 +59,22 @@ func TestRunWaitsNoLongerThanTheDrainTimeout(t *testing.T) {
 // crashing is a store that forgets the relay after begun has been closed, just when the relay is
 // told to end.
 type crashing struct {
-	*outboxtest.MemStore
+	*memstore.Store
 	begun <-chan struct{}
 	end   context.CancelFunc
 }
 
+func (s crashing) Parts() storage.Parts { return storetest.Replace(s.Store, s) }
+
 func (s crashing) Check(
-	ctx context.Context, p storage.CheckParams,
-) (storage.CheckResult, error) {
+	ctx context.Context, p eventstore.CheckParams,
+) (eventstore.CheckResult, error) {
 	select {
 	case <-s.begun:
 		s.end()
-		return storage.CheckResult{}, storage.ErrLeaseLost
+		return eventstore.CheckResult{}, eventstore.ErrLeaseLost
 	default:
-		return s.MemStore.Check(ctx, p)
+		return s.Store.Check(ctx, p)
 	}
 }
 
@@ -86,7 +90,7 @@ func TestALeaseLostAtTheEnd(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			broker := make(stuck)
-			store := crashing{MemStore: outboxtest.NewMemStore(1), begun: broker, end: cancel}
+			store := crashing{Store: memstore.New(1), begun: broker, end: cancel}
 			tx := store.Begin()
 			if _, err := tx.Enqueue(ctx, events); err != nil {
 				t.Fatal(err)
@@ -103,7 +107,7 @@ func TestALeaseLostAtTheEnd(t *testing.T) {
 				t.Fatal(err)
 			}
 			err = relay.Run(ctx)
-			if want := len(events) > 0; errors.Is(err, storage.ErrLeaseLost) != want {
+			if want := len(events) > 0; errors.Is(err, eventstore.ErrLeaseLost) != want {
 				t.Errorf("Run: got %v, want an error: %t", err, want)
 			}
 			if n := relay.Stats().LeasesLost; n != 1 {

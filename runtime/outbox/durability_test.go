@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
 // brokerState is how a lossyBroker answers.
@@ -30,7 +30,7 @@ type lossyBroker struct {
 
 func startLossy(t *testing.T, state brokerState) *lossyBroker {
 	b := &lossyBroker{
-		refusingTopic: &refusingTopic{t: t, store: outboxtest.NewMemStore(16)}, state: state,
+		refusingTopic: &refusingTopic{t: t, store: memstore.New(16)}, state: state,
 	}
 	config := outbox.Config{MaxAttempts: 1, Logger: slog.New(slog.DiscardHandler)}
 	var err error

@@ -12,7 +12,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 type note struct {
@@ -80,7 +81,7 @@ func TestEncodeOneIDForOneEvent(t *testing.T) {
 		t.Fatal(err)
 	}
 	if rows[0].ID == rows[1].ID || rows[0].ID == uuid.Nil {
-		t.Fatalf("got ids %v, want two", storage.IDs(rows))
+		t.Fatalf("got ids %v, want two", eventstore.IDs(rows))
 	}
 }
 

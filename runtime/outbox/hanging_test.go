@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -24,7 +25,7 @@ type hangingTopic struct {
 
 func startHanging(t *testing.T, c outbox.Config, err error) *hangingTopic {
 	h := &hangingTopic{
-		refusingTopic: &refusingTopic{t: t, store: outboxtest.NewMemStore(16)},
+		refusingTopic: &refusingTopic{t: t, store: memstore.New(16)},
 		err:           err, hanging: make(chan string),
 	}
 	c.Logger = slog.New(slog.DiscardHandler)

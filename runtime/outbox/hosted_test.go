@@ -8,44 +8,53 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
 // hostedStore is an empty outbox whose earlier events have all been read.
 type hostedStore struct {
-	storage.Store
+	*storetest.Store
 	connections, readsFromStart, maintained atomic.Int64
 }
 
-func (s *hostedStore) Check(context.Context, storage.CheckParams) (storage.CheckResult, error) {
-	return storage.CheckResult{Connections: s.connections.Load()}, nil
+func (s *hostedStore) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (s *hostedStore) Check(
+	context.Context, eventstore.CheckParams,
+) (eventstore.CheckResult, error) {
+	return eventstore.CheckResult{Connections: s.connections.Load()}, nil
 }
 
-func (s *hostedStore) Read(_ context.Context, p storage.ReadParams) (storage.ReadResult, error) {
+func (s *hostedStore) Read(
+	_ context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
 	if p.Shards[0].After == 0 {
 		s.readsFromStart.Add(1)
 	}
-	return storage.ReadResult{Ends: []storage.ReadEnd{{Seq: 100}}}, nil
+	return eventstore.ReadResult{Ends: []eventstore.ReadEnd{{Seq: 100}}}, nil
 }
 
 func (s *hostedStore) Watermark(
-	context.Context, storage.WatermarkParams,
-) (storage.WatermarkResult, error) {
-	return storage.WatermarkResult{Seq: math.MaxInt64}, nil
+	context.Context, eventstore.WatermarkParams,
+) (eventstore.WatermarkResult, error) {
+	return eventstore.WatermarkResult{Seq: math.MaxInt64}, nil
 }
 
 func (s *hostedStore) Maintain(
-	context.Context, storage.MaintainParams,
-) (storage.MaintainResult, error) {
+	context.Context, eventstore.MaintainParams,
+) (eventstore.MaintainResult, error) {
 	s.maintained.Add(1)
-	return storage.MaintainResult{}, nil
+	return eventstore.MaintainResult{}, nil
 }
 
 // runHosted runs a relay for ten simulated seconds, and leaves it running.
 func runHosted(t *testing.T, c outbox.Config) *hostedStore {
-	s := &hostedStore{Store: outboxtest.NewMemStore(1)}
+	s := &hostedStore{Store: storetest.Of(memstore.New(1))}
 	relay, err := outbox.NewRelay(s, &outboxtest.RecordingPublisher{}, c)
 	if err != nil {
 		t.Fatal(err)

@@ -10,9 +10,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -25,17 +28,19 @@ type incident struct {
 
 // shifting is a store that has an incident during the first read of one kind that finds events.
 type shifting struct {
-	*outboxtest.MemStore
+	*memstore.Store
 	incident
 	during    string
 	hasStatus bool // Read returns a status, which precedes the incident
 
-	found                 atomic.Pointer[[]storage.Item] // by the read of the incident
+	found                 atomic.Pointer[[]eventstore.Item] // by the read of the incident
 	servers, incarnations atomic.Int64
 	checks                atomic.Int64
 }
 
-func (s *shifting) observe(read string, items []storage.Item) {
+func (s *shifting) Parts() storage.Parts { return storetest.Replace(s.Store, s) }
+
+func (s *shifting) observe(read string, items []eventstore.Item) {
 	if read != s.during || len(items) == 0 || s.found.Load() != nil {
 		return
 	}
@@ -54,20 +59,24 @@ func (s *shifting) observe(read string, items []storage.Item) {
 func (s *shifting) foundDuringIncident(id outbox.ID) bool {
 	found := s.found.Load()
 	return found != nil &&
-		slices.ContainsFunc(*found, func(i storage.Item) bool { return i.ID == id })
+		slices.ContainsFunc(*found, func(i eventstore.Item) bool { return i.ID == id })
 }
 
-func (s *shifting) Check(ctx context.Context, p storage.CheckParams) (storage.CheckResult, error) {
+func (s *shifting) Check(
+	ctx context.Context, p eventstore.CheckParams,
+) (eventstore.CheckResult, error) {
 	s.checks.Add(1)
-	result, err := s.MemStore.Check(ctx, p)
+	result, err := s.Store.Check(ctx, p)
 	result.Incarnation = fmt.Sprint(s.incarnations.Load())
 	return result, err
 }
 
-func (s *shifting) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
-	result, err := s.MemStore.Read(ctx, p)
+func (s *shifting) Read(
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
+	result, err := s.Store.Read(ctx, p)
 	if err == nil && s.hasStatus && p.Status != nil {
-		result.Status = &storage.Status{RetryDue: true}
+		result.Status = &eventstore.Status{RetryDue: true}
 		result.Status.Check, err = s.Check(ctx, p.Status.Check)
 	}
 	s.observe("Read", result.Items)
@@ -75,17 +84,17 @@ func (s *shifting) Read(ctx context.Context, p storage.ReadParams) (storage.Read
 }
 
 func (s *shifting) ReadDue(
-	ctx context.Context, p storage.ReadDueParams,
-) (storage.ReadDueResult, error) {
-	result, err := s.MemStore.ReadDue(ctx, p)
+	ctx context.Context, p eventstore.ReadDueParams,
+) (eventstore.ReadDueResult, error) {
+	result, err := s.Store.ReadDue(ctx, p)
 	s.observe("ReadDue", result.Items)
 	return result, err
 }
 
 func (s *shifting) ReadKeys(
-	ctx context.Context, p storage.ReadKeysParams,
-) (storage.ReadKeysResult, error) {
-	result, err := s.MemStore.ReadKeys(ctx, p)
+	ctx context.Context, p eventstore.ReadKeysParams,
+) (eventstore.ReadKeysResult, error) {
+	result, err := s.Store.ReadKeys(ctx, p)
 	s.observe("ReadKeys", result.Items)
 	return result, err
 }
@@ -95,8 +104,8 @@ func (s *shifting) ReadKeys(
 func runShifting(
 	t *testing.T, store *shifting, onPublish func(*outbox.Relay, *outbox.Message),
 ) *outbox.Relay {
-	store.MemStore = outboxtest.NewMemStore(1)
-	(*doorbell.Bell)(store.Doorbell()).SetServerChanges(store.servers.Load)
+	store.Store = memstore.New(1)
+	parts.Of(store).ServerChanges = store.servers.Load
 
 	var relay *outbox.Relay
 	var hasRefused atomic.Bool
@@ -122,7 +131,7 @@ func runShifting(
 }
 
 // switchLamps commits n events of one key.
-func switchLamps(t *testing.T, store *outboxtest.MemStore, n int) {
+func switchLamps(t *testing.T, store *memstore.Store, n int) {
 	t.Helper()
 	tx := store.Begin()
 	events := slices.Repeat([]outbox.Event{LampSwitched{Room: "hall"}}, n)
@@ -163,7 +172,7 @@ func checkIncident(t *testing.T, store *shifting) {
 			t.Error("the former session has published an event of that read")
 		}
 	})
-	switchLamps(t, store.MemStore, 3)
+	switchLamps(t, store.Store, 3)
 	time.Sleep(time.Minute)
 
 	if store.found.Load() == nil {
@@ -187,7 +196,7 @@ func TestOrdinaryReadsNeedNoFurtherCheck(t *testing.T) {
 
 		const events, gap, checksPerSecond = 1000, 10 * time.Millisecond, 10
 		for range events {
-			switchLamps(t, store.MemStore, 1)
+			switchLamps(t, store.Store, 1)
 			time.Sleep(gap)
 		}
 
@@ -203,14 +212,18 @@ func TestOrdinaryReadsNeedNoFurtherCheck(t *testing.T) {
 
 // slowReads is a store with statuses, whose reads each need a check of their own.
 type slowReads struct {
-	*outboxtest.MemStore
+	*memstore.Store
 	reads, statuses atomic.Int64 // that found events
 }
 
-func (s *slowReads) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
-	result, err := s.MemStore.Read(ctx, p)
+func (s *slowReads) Parts() storage.Parts { return storetest.Replace(s.Store, s) }
+
+func (s *slowReads) Read(
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
+	result, err := s.Store.Read(ctx, p)
 	if err == nil && p.Status != nil {
-		result.Status = new(storage.Status)
+		result.Status = new(eventstore.Status)
 		result.Status.Check, err = s.Check(ctx, p.Status.Check)
 	}
 	if len(result.Items) > 0 {
@@ -228,8 +241,8 @@ func (s *slowReads) Read(ctx context.Context, p storage.ReadParams) (storage.Rea
 func TestSlowReadsOfABacklogKeepAskingForAStatus(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		store := &slowReads{MemStore: outboxtest.NewMemStore(1)}
-		switchLamps(t, store.MemStore, 2000)
+		store := &slowReads{Store: memstore.New(1)}
+		switchLamps(t, store.Store, 2000)
 		relay, err := outbox.NewRelay(store, new(outboxtest.RecordingPublisher),
 			outbox.Config{MaxInFlight: 64})
 		if err != nil {

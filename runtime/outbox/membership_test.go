@@ -7,10 +7,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -19,7 +22,7 @@ import (
 func TestRelaysShareAtOnceWhenOneComesOrGoes(t *testing.T) {
 	t.Parallel()
 	const shards = 4
-	store := outboxtest.NewMemStore(shards)
+	store := memstore.New(shards)
 	first, leave := runUntilItHas(t, store, shards)
 	second, _ := runUntilItHas(t, store, shards/2)
 	untilItHas(t, first, shards/2)
@@ -30,7 +33,7 @@ func TestRelaysShareAtOnceWhenOneComesOrGoes(t *testing.T) {
 // runUntilItHas starts a relay and waits until it owns so many shards. The returned function ends
 // the relay, as does the end of the test.
 func runUntilItHas(
-	t *testing.T, store *outboxtest.MemStore, shards int,
+	t *testing.T, store *memstore.Store, shards int,
 ) (relay *outbox.Relay, leave func()) {
 	t.Helper()
 	relay, err := outbox.NewRelay(store, &outboxtest.RecordingPublisher{}, outbox.Config{
@@ -51,16 +54,20 @@ func untilItHas(t *testing.T, relay *outbox.Relay, shards int) {
 
 // losesTake loses the reply to one Take, during which another relay joins.
 type losesTake struct {
-	*outboxtest.MemStore
+	*memstore.Store
 	joins chan storage.ID
 }
 
-func (s losesTake) Take(ctx context.Context, p storage.TakeParams) (storage.TakeResult, error) {
-	taken, err := s.MemStore.Take(ctx, p)
+func (s losesTake) Parts() storage.Parts { return storetest.Replace(s.Store, s) }
+
+func (s losesTake) Take(
+	ctx context.Context, p eventstore.TakeParams,
+) (eventstore.TakeResult, error) {
+	taken, err := s.Store.Take(ctx, p)
 	select {
 	case relay := <-s.joins:
-		_, err := s.Join(ctx, storage.JoinParams{Relay: relay, Lease: time.Hour})
-		return storage.TakeResult{}, errors.Join(err, errors.New("the reply was lost"))
+		_, err := s.Join(ctx, eventstore.JoinParams{Relay: relay, Lease: time.Hour})
+		return eventstore.TakeResult{}, errors.Join(err, errors.New("the reply was lost"))
 	default:
 		return taken, err
 	}
@@ -68,9 +75,9 @@ func (s losesTake) Take(ctx context.Context, p storage.TakeParams) (storage.Take
 
 func TestShardsWhoseTakeLostItsReplyAreGivenBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := losesTake{outboxtest.NewMemStore(4), make(chan storage.ID, 1)}
+		store := losesTake{memstore.New(4), make(chan storage.ID, 1)}
 		leaving, joining := storage.ID{1}, storage.ID{2}
-		_, err := store.Join(t.Context(), storage.JoinParams{Relay: leaving, Lease: time.Hour})
+		_, err := store.Join(t.Context(), eventstore.JoinParams{Relay: leaving, Lease: time.Hour})
 		relay, invalid := outbox.NewRelay(store, &outboxtest.RecordingPublisher{}, outbox.Config{})
 		if err != nil || invalid != nil {
 			t.Fatal(err, invalid)
@@ -78,11 +85,11 @@ func TestShardsWhoseTakeLostItsReplyAreGivenBack(t *testing.T) {
 		defer servicetest.Go(t, relay.Run)()
 		synctest.Wait()
 		store.joins <- joining
-		if _, err := store.Leave(t.Context(), storage.LeaveParams{Relay: leaving}); err != nil {
+		if _, err := store.Leave(t.Context(), eventstore.LeaveParams{Relay: leaving}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute) // simulated
-		free, err := store.MemStore.Take(t.Context(), storage.TakeParams{Relay: joining, Max: 4})
+		free, err := store.Store.Take(t.Context(), eventstore.TakeParams{Relay: joining, Max: 4})
 		if kept := relay.Stats().Shards; err != nil || kept != 2 || len(free.Owned) != 2 {
 			t.Errorf("%d shards are read and %d are free (%v), want 2 and 2",
 				kept, len(free.Owned), err)
@@ -91,19 +98,23 @@ func TestShardsWhoseTakeLostItsReplyAreGivenBack(t *testing.T) {
 }
 
 // joinsLate is a database that finishes a Join although its caller has stopped waiting.
-type joinsLate struct{ *outboxtest.MemStore }
+type joinsLate struct{ *memstore.Store }
 
-func (s joinsLate) Join(ctx context.Context, p storage.JoinParams) (storage.JoinResult, error) {
+func (s joinsLate) Parts() storage.Parts { return storetest.Replace(s.Store, s) }
+
+func (s joinsLate) Join(
+	ctx context.Context, p eventstore.JoinParams,
+) (eventstore.JoinResult, error) {
 	done := make(chan struct{})
 	time.AfterFunc(20*time.Millisecond, func() {
 		defer close(done)
-		_, _ = s.MemStore.Join(context.WithoutCancel(ctx), p)
+		_, _ = s.Store.Join(context.WithoutCancel(ctx), p)
 	})
 	select {
 	case <-done:
-		return storage.JoinResult{}, nil
+		return eventstore.JoinResult{}, nil
 	case <-ctx.Done():
-		return storage.JoinResult{}, ctx.Err()
+		return eventstore.JoinResult{}, ctx.Err()
 	}
 }
 
@@ -111,7 +122,7 @@ func (s joinsLate) Join(ctx context.Context, p storage.JoinParams) (storage.Join
 // take its part of the shards until its lease expired.
 func TestRelayThatIsStoppedWhileItJoinsLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, broker := outboxtest.NewMemStore(4), &outboxtest.RecordingPublisher{}
+		store, broker := memstore.New(4), &outboxtest.RecordingPublisher{}
 		stopped, err := outbox.NewRelay(joinsLate{store}, broker, outbox.Config{})
 		next, invalid := outbox.NewRelay(store, broker, outbox.Config{})
 		if err != nil || invalid != nil {

@@ -8,8 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // TestMessagesKeepTheirContentsToThemselves holds that neither fmt nor slog shows what may be
@@ -18,10 +19,14 @@ func TestMessagesKeepTheirContentsToThemselves(t *testing.T) {
 	const secret = "zoe@example.org"
 	m := Message{Type: "order.placed", Version: 1, Key: secret, Payload: []byte(secret),
 		Headers: map[string]string{"h": secret}}
-	letter := storage.DeadLetter{Message: m, Error: "refused", DiedAt: time.Now()}
+	stored := storage.Message{
+		ID: m.ID, Type: m.Type, Version: m.Version, Key: m.Key, Payload: m.Payload,
+		Headers: m.Headers,
+	}
+	letter := storage.DeadLetter{Message: stored, Error: "refused", DiedAt: time.Now()}
 	var out bytes.Buffer
 	for _, v := range []any{m, &m, []Message{m}, letter, &letter, []*Message{&m},
-		&ledger.Event{Item: &storage.Item{Message: m}}, storage.Item{Message: m}} {
+		stored, &stored, &ledger.Event{Item: &eventstore.Item{Message: stored}}, eventstore.Item{Message: stored}} {
 		for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q", "%x", "%d"} {
 			fmt.Fprintf(&out, verb+"\n", v)
 		}

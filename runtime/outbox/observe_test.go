@@ -11,9 +11,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -73,12 +76,14 @@ func (e topical) EventType() outbox.EventType {
 func (e topical) EventKey() string { return e.Key }
 
 // uncountable is a store with so many events that a full count times out.
-type uncountable struct{ storage.Store }
+type uncountable struct{ *storetest.Store }
+
+func (s uncountable) Parts() storage.Parts { return s.ReplacedBy(s) }
 
 func (uncountable) CountBacklog(
 	_ context.Context, p storage.CountBacklogParams,
 ) (b storage.CountBacklogResult, _ error) {
-	if p.Limit > storage.BacklogLimit {
+	if p.Limit > eventstore.BacklogLimit {
 		return b, context.DeadlineExceeded
 	}
 	b.Pending = p.Limit
@@ -88,7 +93,7 @@ func (uncountable) CountBacklog(
 func TestRelayReportsAnIncompleteCount(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		store, observed := uncountable{outboxtest.NewMemStore(4)}, &sums{}
+		store, observed := uncountable{storetest.Of(memstore.New(4))}, &sums{}
 		relay, err := outbox.NewRelay(store, &outboxtest.RecordingPublisher{},
 			outbox.Config{Observer: observed, Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
@@ -108,7 +113,7 @@ func TestRelayReportsAnIncompleteCount(t *testing.T) {
 func TestWhatRelaysMeasure(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		store, observed := outboxtest.NewMemStore(4), &sums{}
+		store, observed := memstore.New(4), &sums{}
 		tx := store.Begin()
 		for _, key := range []string{"good/1", "good/2", "bad/1", "later/1", "gone/1", "gone/2"} {
 			if _, err := tx.Enqueue(t.Context(), []outbox.Event{topical{key}}); err != nil {
@@ -190,9 +195,9 @@ func TestWhatRelaysMeasure(t *testing.T) {
 }
 
 // unreachable returns what operators are told.
-func unreachable(t *testing.T, store storage.Operator) []storage.UnreachableTopic {
+func unreachable(t *testing.T, store eventstore.Operator) []eventstore.UnreachableTopic {
 	t.Helper()
-	r, err := store.ListUnreachable(t.Context(), storage.ListUnreachableParams{})
+	r, err := store.ListUnreachable(t.Context(), eventstore.ListUnreachableParams{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -200,17 +205,21 @@ func unreachable(t *testing.T, store storage.Operator) []storage.UnreachableTopi
 }
 
 // tidy is a store whose maintenance deletes three dead letters each time.
-type tidy struct{ *outboxtest.MemStore }
+type tidy struct{ *memstore.Store }
 
-func (tidy) Maintain(context.Context, storage.MaintainParams) (storage.MaintainResult, error) {
-	return storage.MaintainResult{Purged: 3}, nil
+func (s tidy) Parts() storage.Parts { return storetest.Replace(s.Store, s) }
+
+func (tidy) Maintain(
+	context.Context, eventstore.MaintainParams,
+) (eventstore.MaintainResult, error) {
+	return eventstore.MaintainResult{Purged: 3}, nil
 }
 
 func TestPurgedDeadLettersAreMeasured(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		observed := &sums{}
-		relay, err := outbox.NewRelay(tidy{outboxtest.NewMemStore(1)},
+		relay, err := outbox.NewRelay(tidy{memstore.New(1)},
 			&outboxtest.RecordingPublisher{},
 			outbox.Config{Observer: observed, Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
@@ -227,33 +236,35 @@ func TestPurgedDeadLettersAreMeasured(t *testing.T) {
 
 // deposed is a store whose first settle comes too late: the relay has lost its lease by then.
 type deposed struct {
-	*outboxtest.MemStore
+	*memstore.Store
 	late, told atomic.Bool
 }
 
+func (s *deposed) Parts() storage.Parts { return storetest.Replace(s.Store, s) }
+
 func (s *deposed) Settle(
-	ctx context.Context, p storage.SettleParams,
-) (storage.SettleResult, error) {
+	ctx context.Context, p eventstore.SettleParams,
+) (eventstore.SettleResult, error) {
 	if !s.late.Swap(true) {
-		return storage.SettleResult{}, nil
+		return eventstore.SettleResult{}, nil
 	}
-	return s.MemStore.Settle(ctx, p)
+	return s.Store.Settle(ctx, p)
 }
 
 func (s *deposed) Check(
-	ctx context.Context, p storage.CheckParams,
-) (storage.CheckResult, error) {
+	ctx context.Context, p eventstore.CheckParams,
+) (eventstore.CheckResult, error) {
 	if s.late.Load() && !s.told.Swap(true) {
-		return storage.CheckResult{}, storage.ErrLeaseLost
+		return eventstore.CheckResult{}, eventstore.ErrLeaseLost
 	}
-	return s.MemStore.Check(ctx, p)
+	return s.Store.Check(ctx, p)
 }
 
 // TestALostLeaseIsMeasured has an event published twice, since the first time was not settled.
 func TestALostLeaseIsMeasured(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		store, observed := &deposed{MemStore: outboxtest.NewMemStore(1)}, &sums{}
+		store, observed := &deposed{Store: memstore.New(1)}, &sums{}
 		tx := store.Begin()
 		if _, err := tx.Enqueue(t.Context(), []outbox.Event{topical{"good/1"}}); err != nil {
 			t.Fatal(err)

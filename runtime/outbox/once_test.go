@@ -7,27 +7,35 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // slowChecks is a store whose reads return a status, so that a relay calls Check only when it has
 // no room to read. Check then takes longer than the events in flight. It is also their publisher.
-type slowChecks struct{ *outboxtest.MemStore }
+type slowChecks struct{ *memstore.Store }
 
-func (s slowChecks) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
-	read, err := s.MemStore.Read(ctx, p)
+func (s slowChecks) Parts() storage.Parts { return storetest.Replace(s.Store, s) }
+
+func (s slowChecks) Read(
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
+	read, err := s.Store.Read(ctx, p)
 	if err == nil && p.Status != nil {
-		read.Status = &storage.Status{}
-		read.Status.Check, err = s.MemStore.Check(ctx, p.Status.Check)
+		read.Status = &eventstore.Status{}
+		read.Status.Check, err = s.Store.Check(ctx, p.Status.Check)
 	}
 	return read, err
 }
 
-func (s slowChecks) Check(ctx context.Context, p storage.CheckParams) (storage.CheckResult, error) {
+func (s slowChecks) Check(
+	ctx context.Context, p eventstore.CheckParams,
+) (eventstore.CheckResult, error) {
 	time.Sleep(5 * time.Second)
-	return s.MemStore.Check(ctx, p)
+	return s.Store.Check(ctx, p)
 }
 
 func (slowChecks) Publish(context.Context, *outbox.Message) error {
@@ -38,7 +46,7 @@ func (slowChecks) Publish(context.Context, *outbox.Message) error {
 func TestRunOnceReadsAgainAfterItHadNoRoom(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		store := slowChecks{outboxtest.NewMemStore(2)}
+		store := slowChecks{memstore.New(2)}
 		events := make([]outbox.Event, 500)
 		for i := range events {
 			events[i] = LampSwitched{Room: strconv.Itoa(i % 7)}

@@ -10,15 +10,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
 // metered is a store that counts calls, and a publisher that records delays.
 type metered struct {
-	*outboxtest.MemStore
-	bell                                       storage.Doorbell // rung once, after each commit
+	*memstore.Store
+	bell                                       eventstore.Doorbell // rung once, after each commit
 	reads, settles, notifies, marks, watermark atomic.Int64
 	notified                                   atomic.Pointer[time.Time]
 	stop                                       func()
@@ -27,34 +27,38 @@ type metered struct {
 	delays []time.Duration
 }
 
-func (m *metered) Doorbell() *storage.Doorbell { return &m.bell }
+func (m *metered) Doorbell() *eventstore.Doorbell { return &m.bell }
 
-func (m *metered) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
+func (m *metered) Read(
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
 	m.reads.Add(1)
-	return m.MemStore.Read(ctx, p)
+	return m.Store.Read(ctx, p)
 }
 
 func (m *metered) Settle(
-	ctx context.Context, p storage.SettleParams,
-) (storage.SettleResult, error) {
+	ctx context.Context, p eventstore.SettleParams,
+) (eventstore.SettleResult, error) {
 	m.settles.Add(1)
-	return m.MemStore.Settle(ctx, p)
+	return m.Store.Settle(ctx, p)
 }
 
-func (m *metered) Notify(context.Context, storage.NotifyParams) (storage.NotifyResult, error) {
+func (m *metered) Notify(
+	context.Context, eventstore.NotifyParams,
+) (eventstore.NotifyResult, error) {
 	m.notifies.Add(1)
 	now := time.Now()
 	m.notified.Store(&now)
-	return storage.NotifyResult{}, nil
+	return eventstore.NotifyResult{}, nil
 }
 
 func (m *metered) Watermark(
-	_ context.Context, p storage.WatermarkParams,
-) (storage.WatermarkResult, error) {
+	_ context.Context, p eventstore.WatermarkParams,
+) (eventstore.WatermarkResult, error) {
 	if m.watermark.Swap(p.Seen) != p.Seen {
 		m.marks.Add(1)
 	}
-	return storage.WatermarkResult{Seq: p.Seen}, nil
+	return eventstore.WatermarkResult{Seq: p.Seen}, nil
 }
 
 func (m *metered) Publish(_ context.Context, message *outbox.Message) error {
@@ -66,7 +70,7 @@ func (m *metered) Publish(_ context.Context, message *outbox.Message) error {
 
 // startMetered starts a relay in a synctest bubble, and waits until it is idle.
 func startMetered(t *testing.T, config outbox.Config) *metered {
-	m := &metered{MemStore: outboxtest.NewMemStore(4)}
+	m := &metered{Store: memstore.New(4)}
 	relay, err := outbox.NewRelay(m, m, config)
 	if err != nil {
 		t.Fatal(err)

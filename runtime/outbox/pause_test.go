@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/doorbell"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // pausing is a pause with bells to ring, and how long it waits.
@@ -141,7 +141,7 @@ func TestCommittedEventsCauseOneReadOfTheirOwner(t *testing.T) {
 		if got, reads := p.waits(t), p.reads(); got != time.Second/10 || reads != 1 {
 			t.Fatalf("got a pause of %v and %d reads, want one read at the wake-up", got, reads)
 		}
-		read := []storage.Item{{Shard: 1}}
+		read := []eventstore.Item{{Shard: 1}}
 		if first, second := p.announced.read(read), p.announced.read(read); !first || second {
 			t.Fatalf("announced: got %v and %v, want only the first read", first, second)
 		}
@@ -165,7 +165,7 @@ func TestExpectedEventsAreSoughtUntilSeenOrExpired(t *testing.T) {
 				age += got
 			}
 			if seenAfter < p.maxPoll {
-				p.announced.read([]storage.Item{{ID: id}})
+				p.announced.read([]eventstore.Item{{ID: id}})
 			}
 			if got := p.waits(t); got != time.Second {
 				t.Fatalf("got a pause of %v in the end, want a second", got)

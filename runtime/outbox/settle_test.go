@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/members"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
 )
@@ -18,7 +18,7 @@ import (
 type verdictCase struct {
 	verdict ledger.Verdict
 	prepare func(*ledger.Attempt) // may be nil
-	store   func(*storage.SettleParams, *ledger.Event)
+	store   func(*eventstore.SettleParams, *ledger.Event)
 }
 
 // verdictCases has a case for each ledger.Verdict.
@@ -27,10 +27,12 @@ var verdictCases = map[string]verdictCase{
 	"Discarded": {verdict: ledger.Discarded, store: storeDiscarded},
 	"Retried":   {verdict: ledger.Retried, store: storeRetry(0)},
 	"Untried":   {verdict: ledger.Untried, store: storeRetry(0)},
-	"Dead": {verdict: ledger.Dead, store: func(p *storage.SettleParams, e *ledger.Event) {
+	"Dead": {verdict: ledger.Dead, store: func(p *eventstore.SettleParams, e *ledger.Event) {
 		p.DeadLetters = append(p.DeadLetters, wantedLetter(e))
 	}},
-	"Blocking": {verdict: ledger.Blocking, store: func(p *storage.SettleParams, e *ledger.Event) {
+	"Blocking": {verdict: ledger.Blocking, store: func(
+		p *eventstore.SettleParams, e *ledger.Event,
+	) {
 		p.Blocking = append(p.Blocking, wantedLetter(e))
 	}},
 }
@@ -52,22 +54,24 @@ var verdictVariants = map[string]verdictCase{
 	},
 }
 
-func storePublished(p *storage.SettleParams, e *ledger.Event) {
+func storePublished(p *eventstore.SettleParams, e *ledger.Event) {
 	p.Published = append(p.Published, e.Position)
 }
 
-func storeDiscarded(p *storage.SettleParams, e *ledger.Event) {
+func storeDiscarded(p *eventstore.SettleParams, e *ledger.Event) {
 	p.Discarded = append(p.Discarded, e.Position)
 }
 
-func wantedLetter(e *ledger.Event) storage.DeadLetterMove {
-	return storage.DeadLetterMove{Position: e.Position, Attempts: e.Attempts, Error: storedError(e)}
+func wantedLetter(e *ledger.Event) eventstore.DeadLetterMove {
+	return eventstore.DeadLetterMove{
+		Position: e.Position, Attempts: e.Attempts, Error: storedError(e),
+	}
 }
 
 // storeRetry expects a retry that takes back a number of attempts.
-func storeRetry(refund int32) func(*storage.SettleParams, *ledger.Event) {
-	return func(p *storage.SettleParams, e *ledger.Event) {
-		p.Retries = append(p.Retries, storage.Retry{
+func storeRetry(refund int32) func(*eventstore.SettleParams, *ledger.Event) {
+	return func(p *eventstore.SettleParams, e *ledger.Event) {
+		p.Retries = append(p.Retries, eventstore.Retry{
 			Position: e.Position, Attempts: e.Attempts - refund, Interrupted: e.Interrupted,
 			Delay: e.Delay, Error: storedError(e),
 		})
@@ -97,10 +101,10 @@ func TestASettleStoresEachEventsOwnVerdict(t *testing.T) {
 
 	for first := range names {
 		var events []*ledger.Event
-		var want storage.SettleParams
+		var want eventstore.SettleParams
 		for i, name := range slices.Concat(names[first:], names[:first]) {
 			n := int32(i + 1)
-			owned := storage.Ownership{Shard: n, Fence: int64(10 * n)}
+			owned := eventstore.Ownership{Shard: n, Fence: int64(10 * n)}
 			attempt := beginAttempt(owned)
 			if prepare := cases[name].prepare; prepare != nil {
 				prepare(attempt)
@@ -122,11 +126,11 @@ func TestASettleStoresEachEventsOwnVerdict(t *testing.T) {
 }
 
 // beginAttempt returns the attempt of a new ledger that has read one event of a shard.
-func beginAttempt(owned storage.Ownership) *ledger.Attempt {
+func beginAttempt(owned eventstore.Ownership) *ledger.Attempt {
 	l := ledger.New(ledger.Config{MaxEvents: 4096, MaxBytes: 16 << 20, Workers: 1, BatchSize: 1})
-	l.Own([]storage.Ownership{owned}, 0, 0)
+	l.Own([]eventstore.Ownership{owned}, 0, 0)
 	plan, _ := l.Plan(time.Now())
-	l.Accept(plan, storage.ReadResult{Items: []storage.Item{{
+	l.Accept(plan, eventstore.ReadResult{Items: []eventstore.Item{{
 		Type: "note.taken", Version: 1, Topic: "notes", Payload: []byte("{}"),
 		Shard: owned.Shard, Seq: int64(owned.Shard),
 	}}}, nil)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -72,7 +73,7 @@ func TestARelaySaysWhatIsTooLarge(t *testing.T) {
 	t.Parallel()
 	ctx, stop := context.WithCancel(t.Context())
 	lines := make(chan string, 100)
-	relay, err := outbox.NewRelay(outboxtest.NewMemStore(4),
+	relay, err := outbox.NewRelay(memstore.New(4),
 		&limited{limits: map[string]int{"films": 1 << 20, "notes": 1000}}, outbox.Config{
 			Types: sizedTypes, Logger: slog.New(slog.NewTextHandler(lineWriter(lines), nil)),
 		})

@@ -8,9 +8,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -77,7 +79,7 @@ func TestOpenBreakerDoesNotStarveAnOlderHealthyEvent(t *testing.T) {
 // The successor counts an attempt in advance, and then has no room for the event.
 func TestOpenBreakerDoesNotStarveTheEventsOfAVanishedRelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &refusingTopic{t: t, store: outboxtest.NewMemStore(16)}
+		r := &refusingTopic{t: t, store: memstore.New(16)}
 		r.answer = func(key string) error {
 			if key == "healthy" {
 				return nil
@@ -86,9 +88,11 @@ func TestOpenBreakerDoesNotStarveTheEventsOfAVanishedRelay(t *testing.T) {
 		}
 		r.enqueue("healthy")
 		// The healthy key is in the last of the relay's shards, so it is read after newer events.
-		take := storage.TakeParams{Relay: storage.ID{1}, Max: int(r.store.Pending()[0].Shard) + 1}
+		take := eventstore.TakeParams{
+			Relay: storage.ID{1}, Max: int(r.store.Pending()[0].Shard) + 1,
+		}
 		_, joinErr := r.store.Join(t.Context(),
-			storage.JoinParams{Relay: take.Relay, Lease: 2 * time.Minute})
+			eventstore.JoinParams{Relay: take.Relay, Lease: 2 * time.Minute})
 		_, takeErr := r.store.Take(t.Context(), take)
 		var err error
 		r.Relay, err = outbox.NewRelay(r.store, r,

@@ -8,8 +8,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/meminbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -57,7 +58,7 @@ type database struct {
 }
 
 // inboxBase embeds the inbox's methods one level deeper, so that the MemStore's Doorbell is used.
-type inboxBase struct{ meminbox.Store[*MemTx] }
+type inboxBase struct{ meminbox.Store }
 
 func newDatabase() *database {
 	return &database{
@@ -95,19 +96,19 @@ func (d *database) InTx(
 
 // Claim implements inbox.Store.
 func (d *database) Claim(
-	_ context.Context, tx *MemTx, p inboxstore.ClaimParams,
-) (inboxstore.ClaimResult, error) {
+	_ context.Context, tx *MemTx, p consumerstore.ClaimParams,
+) (consumerstore.ClaimResult, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	by, found := d.claimed[p.Event]
 	switch {
 	case !found:
 		d.claimed[p.Event] = tx
-		return inboxstore.ClaimResult{Claim: inboxstore.ClaimFresh}, nil
+		return consumerstore.ClaimResult{Claim: consumerstore.ClaimFresh}, nil
 	case by == nil:
-		return inboxstore.ClaimResult{Claim: inboxstore.ClaimDuplicate}, nil
+		return consumerstore.ClaimResult{Claim: consumerstore.ClaimDuplicate}, nil
 	default:
-		return inboxstore.ClaimResult{Claim: inboxstore.ClaimInFlight}, nil
+		return consumerstore.ClaimResult{Claim: consumerstore.ClaimInFlight}, nil
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/external"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/shape"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -144,9 +144,10 @@ func TestRelayWithoutTheEventDoesNotGuessItsRecordedSchema(t *testing.T) {
 	}{{false, 2, nil}, {true, 1, nil}, {true, 2, outbox.ErrHeld}} {
 		s := newSubject(t, "avro", "", "")
 		s.location.Recorded = c.recorded
-		stored, err := storage.ParsePolicy(storage.Policy{Schema: s.location}.String())
+		stored, err := eventstore.ParsePolicy(
+			eventstore.Policy{Schema: eventstore.RegisteredSchema(s.location)}.String())
 		check(t, err)
-		s.events, s.location = nil, stored.Schema
+		s.events, s.location = nil, outbox.Schema(stored.Schema)
 		for scale := range c.versions {
 			s.register(decimal(scale))
 		}

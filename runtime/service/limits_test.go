@@ -10,10 +10,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
@@ -26,7 +26,7 @@ type capturedStore struct {
 	captureMethods
 }
 
-type captureMethods struct{ storage.CaptureStore }
+type captureMethods struct{ eventstore.CaptureStore }
 
 func (capturedStore) HeartbeatTopic() string { return "beats" }
 
@@ -46,7 +46,7 @@ type sweeper struct {
 	small atomic.Bool
 }
 
-func (*sweeper) WatchBroker(ctx context.Context, _ storage.WatchParams) error {
+func (*sweeper) WatchBroker(ctx context.Context, _ eventstore.WatchParams) error {
 	<-ctx.Done()
 	return nil
 }
@@ -70,7 +70,7 @@ func (s sweeping) Publisher(context.Context, transport.Topology) (outbox.Publish
 
 func newCapturedConfig(role string) (service.Config, *broker) {
 	c, b := newConfig()
-	c.Store, c.Roles = capturedStore{Store: outboxtest.NewMemStore(1)}, []string{role}
+	c.Store, c.Roles = capturedStore{Store: memstore.New(1)}, []string{role}
 	c.Handlers.Types = []outbox.PayloadType{{Captured: true}}
 	c.Handlers.Endpoints = endpoints(nil)
 	c.Handlers.Endpoints.Handler = func(*slog.Logger, metrics.Observer) http.Handler {

@@ -5,18 +5,22 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 type refusingStore struct {
-	storage.Operator
+	*storetest.Store
 	err error
 }
 
+func (s refusingStore) Parts() storage.Parts { return s.ReplacedBy(s) }
+
 func (s refusingStore) Inspect(
-	context.Context, storage.InspectParams,
-) (storage.InspectResult, error) {
-	return storage.InspectResult{}, s.err
+	context.Context, eventstore.InspectParams,
+) (eventstore.InspectResult, error) {
+	return eventstore.InspectResult{}, s.err
 }
 
 type deniedTable string
@@ -33,7 +37,7 @@ func TestWorkerIsReadyWithoutAGrantOnTheOutbox(t *testing.T) {
 		deniedTable("outbox_meta"): false, handlertx.ErrReadOnly: false,
 	} {
 		store := withoutOutbox{refusingStore{err: err}}
-		if _, got := store.Inspect(t.Context(), storage.InspectParams{}); (got == nil) != want {
+		if _, got := store.Inspect(t.Context(), eventstore.InspectParams{}); (got == nil) != want {
 			t.Errorf("%v: got %v, want ready: %t", err, got, want)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
@@ -116,7 +117,7 @@ func (s subscriber) Run(ctx context.Context) error {
 func newConfig() (service.Config, *broker) {
 	b := &broker{joined: make(chan struct{})}
 	c := service.Config{
-		Store: outboxtest.NewMemStore(1), Transport: b, Handlers: binding.Set{Service: "shop"},
+		Store: memstore.New(1), Transport: b, Handlers: binding.Set{Service: "shop"},
 		Logger: slog.New(slog.NewTextHandler(b, nil)),
 	}
 	c.Handlers.AddConsumer("mailer", "Mailer", true, nil)

@@ -61,7 +61,7 @@ func TestFailingMessagesThatCannotBeStoredStallOtherKeysOnlyWithALimit(t *testin
 				}
 				var h inbox.Handler = handlerFunc(handle)
 				if c.hasInbox {
-					h = inbox.New[any]("books", new(meminbox.Store[any]),
+					h = inbox.New[any]("books", new(meminbox.Store),
 						map[string]inbox.Route[any]{
 							"x@1": func(ctx context.Context, _ any, m *outbox.Message) error {
 								_, err := handle(ctx, m)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/meminbox"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -24,7 +25,7 @@ func TestConsecutiveEventsOfAKeyShareASet(t *testing.T) {
 		}
 		b := newBroker(time.Hour)
 		s, err := subscribe.New(&source{broker: b},
-			inbox.New("sets", inbox.Store[int](new(meminbox.Store[int])),
+			inbox.New("sets", storetest.Typed[int](new(meminbox.Store)),
 				map[string]inbox.Route[int]{
 					"x@1": func(ctx context.Context, _ int, m *outbox.Message) error {
 						return inbox.JoinSet(ctx, m, 0, handle)

@@ -6,11 +6,13 @@ import (
 	"errors"
 
 	"github.com/google/uuid"
+
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // SQLPath is Path for MySQL and SQLite. It serves one database, which has the table reserved.
@@ -49,7 +51,7 @@ func MySQLPipeline(db *sql.DB, batch int) SQLPath {
 func MySQLUnordered(db *sql.DB) SQLPath {
 	store := mysql.NewStore(db)
 	enqueue := func(ctx context.Context, tx *sql.Tx, o Order) (outbox.ID, error) {
-		return outbox.ID{}, enqueueUnordered(ctx, store.InsertEvents, tx, o)
+		return outbox.ID{}, enqueueUnordered(ctx, storetest.Of(store).InsertEvents, tx, o)
 	}
 	return sqlPipeline{store, enqueue, 1}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // asyncWindow is how many asynchronous publishes may be unacknowledged when the client alone
@@ -109,7 +109,7 @@ func cloudEvent(id string, created time.Time, o Order, payload []byte) *nats.Msg
 		"ce-id":               {id},
 		"ce-type":             {t.String()},
 		"ce-source":           {events.Service},
-		"ce-datacontenttype":  {storage.ContentType},
+		"ce-datacontenttype":  {eventstore.ContentType},
 		"ce-partitionkey":     {o.EventKey()},
 		"ce-time":             {created.UTC().Format(time.RFC3339Nano)},
 		jetstream.MsgIDHeader: {id + "/" + t.String()},

@@ -7,9 +7,11 @@ import (
 	"sync/atomic"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func (r Relay) follow(
@@ -25,9 +27,11 @@ func (r Relay) follow(
 
 // watchedStore calls ready once a relay both reads and listens.
 type watchedStore struct {
-	*events.Store
+	*storetest.Store
 	reading, listening func()
 }
+
+func (s *watchedStore) Parts() storage.Parts { return s.ReplacedBy(s) }
 
 func (s *watchedStore) watch(ready func()) {
 	var missing atomic.Int32
@@ -40,18 +44,18 @@ func (s *watchedStore) watch(ready func()) {
 	s.reading, s.listening = sync.OnceFunc(begun), sync.OnceFunc(begun)
 }
 
-// Read implements storage.Store.
+// Read implements eventstore.Relay.
 func (s *watchedStore) Read(
-	ctx context.Context, p storage.ReadParams,
-) (storage.ReadResult, error) {
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
 	s.reading()
 	return s.Store.Read(ctx, p)
 }
 
-// Listen implements storage.Store.
+// Listen implements eventstore.Relay.
 func (s *watchedStore) Listen(
-	ctx context.Context, p storage.ListenParams,
-) (storage.ListenResult, error) {
+	ctx context.Context, p eventstore.ListenParams,
+) (eventstore.ListenResult, error) {
 	ready := p.Ready
 	p.Ready = func() { ready(); s.listening() }
 	return s.Store.Listen(ctx, p)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/shape"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
@@ -46,7 +46,7 @@ func (r ProtobufRelay) Prepare(ctx context.Context, db *lab.Database) error {
 		CREATE FUNCTION set_policy() RETURNS trigger LANGUAGE plpgsql
 			AS $$ BEGIN NEW.policy = '%s'; RETURN NEW; END $$;
 		CREATE TRIGGER set_policy BEFORE INSERT ON outbox
-			FOR EACH ROW EXECUTE FUNCTION set_policy()`, storage.Policy{Schema: orderSchema}))
+			FOR EACH ROW EXECUTE FUNCTION set_policy()`, eventstore.Policy{Schema: eventstore.RegisteredSchema(orderSchema)}))
 	return err
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/bench/internal/reader"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/pubsubenv"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxpubsub "github.com/outboxgen/outboxgen/runtime/publish/pubsub"
 	"github.com/outboxgen/outboxgen/runtime/transport"
@@ -82,7 +82,7 @@ func pubsubMessage(created time.Time, o Order, payload []byte) *pubsub.Message {
 		"ce-specversion": "1.0", "ce-id": uuid.Must(uuid.NewV7()).String(),
 		"ce-type": o.EventType().String(), "ce-source": events.Service,
 		"ce-partitionkey": o.EventKey(), "ce-time": created.UTC().Format(time.RFC3339Nano),
-		"Content-Type": storage.ContentType,
+		"Content-Type": eventstore.ContentType,
 	}}
 }
 

@@ -5,8 +5,10 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 )
 
 // transactor is a contestant that begins and commits the business transaction itself.
@@ -81,7 +83,7 @@ func (s *Service) Enqueue(ctx context.Context, tx pgx.Tx, o Order) error {
 		ctx, tx = atomic.ctx, atomic.Tx
 	}
 	if s.Unordered {
-		return enqueueUnordered(ctx, s.store.InsertEvents, tx, o)
+		return enqueueUnordered(ctx, storetest.Of(s.store).InsertEvents, tx, o)
 	}
 	_, err := s.store.EnqueueOrderPlacedV1(ctx, tx, o)
 	return err
@@ -91,7 +93,7 @@ func (s *Service) Enqueue(ctx context.Context, tx pgx.Tx, o Order) error {
 func (s *Service) Fill(ctx context.Context, db *lab.Database, orders []Order) error {
 	return s.transact(ctx, db, func(tx pgx.Tx) error {
 		if s.Unordered {
-			return enqueueUnordered(ctx, s.store.InsertEvents, tx, orders...)
+			return enqueueUnordered(ctx, storetest.Of(s.store).InsertEvents, tx, orders...)
 		}
 		_, err := s.store.Enqueue(ctx, tx, asEvents(orders)...)
 		return err
@@ -102,5 +104,5 @@ func (s *Service) Fill(ctx context.Context, db *lab.Database, orders []Order) er
 func (s *Service) Follow(
 	ctx context.Context, _ *lab.Database, ready func(), published func(uuid.UUID),
 ) error {
-	return s.follow(ctx, &watchedStore{Store: s.store}, ready, published)
+	return s.follow(ctx, &watchedStore{Store: storetest.Of(s.store)}, ready, published)
 }

@@ -3,8 +3,9 @@ package rival
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // enqueueUnordered enqueues orders as the code of a catalogue with "ordering: none" would. Insert
@@ -19,7 +20,7 @@ func enqueueUnordered[Tx any](
 		return err
 	}
 	for i := range rows {
-		rows[i].Policy = storage.Policy{Unordered: true}.String()
+		rows[i].Policy = eventstore.Policy{Unordered: true}.String()
 	}
 	return insert(ctx, tx, rows)
 }

@@ -10,13 +10,17 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
 	"github.com/outboxgen/outboxgen/bench/internal/report"
 	"github.com/outboxgen/outboxgen/bench/internal/rival"
 	payments "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
@@ -108,27 +112,31 @@ func pollsUnderOldSnapshot(ctx context.Context, l *lab.Lab) (report.Result, erro
 // pollingStore leaves out a relay's two statements that run every ten seconds and read whole
 // indexes, so that only the polls are measured. It repeats an earlier result of one of them.
 type pollingStore struct {
-	*payments.Store
-	oldest storage.FindOldestDueResult
+	*storetest.Store
+	oldest eventstore.FindOldestDueResult
 	polls  atomic.Int64
 }
 
+func (s *pollingStore) Parts() storage.Parts { return s.ReplacedBy(s) }
+
 func (s *pollingStore) FindOldestDue(
-	context.Context, storage.FindOldestDueParams,
-) (storage.FindOldestDueResult, error) {
+	context.Context, eventstore.FindOldestDueParams,
+) (eventstore.FindOldestDueResult, error) {
 	return s.oldest, nil
 }
 
 func (*pollingStore) CountBacklog(
 	context.Context, storage.CountBacklogParams,
 ) (storage.CountBacklogResult, error) {
-	return storage.CountBacklogResult{}, storage.ErrUnsupported
+	return storage.CountBacklogResult{}, eventstore.ErrUnsupported
 }
 
 // Read and EnqueueDue skip the polls that a starting relay may make before it has that result.
-func (s *pollingStore) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
+func (s *pollingStore) Read(
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
 	if p.Status != nil && p.Status.DelayedSince.IsZero() {
-		return storage.ReadResult{}, nil
+		return eventstore.ReadResult{}, nil
 	}
 	if p.Status != nil {
 		s.polls.Add(1)
@@ -137,10 +145,10 @@ func (s *pollingStore) Read(ctx context.Context, p storage.ReadParams) (storage.
 }
 
 func (s *pollingStore) EnqueueDue(
-	ctx context.Context, p storage.EnqueueDueParams,
-) (storage.EnqueueDueResult, error) {
+	ctx context.Context, p eventstore.EnqueueDueParams,
+) (eventstore.EnqueueDueResult, error) {
 	if p.Since.IsZero() {
-		return storage.EnqueueDueResult{}, nil
+		return eventstore.EnqueueDueResult{}, nil
 	}
 	return s.Store.EnqueueDue(ctx, p)
 }
@@ -163,8 +171,8 @@ func pollReads(ctx context.Context, db *lab.Database, deleted int) (float64, err
 			FROM generate_series(1, %d) AS n;
 			DELETE FROM outbox_delayed`, deleted))
 		if err == nil {
-			store.oldest, err = payments.NewStore(pool).
-				FindOldestDue(ctx, storage.FindOldestDueParams{})
+			store.oldest, err = parts.Of(payments.NewStore(pool)).DueFinder.
+				FindOldestDue(ctx, eventstore.FindOldestDueParams{})
 		}
 		return err
 	})
@@ -172,7 +180,7 @@ func pollReads(ctx context.Context, db *lab.Database, deleted int) (float64, err
 		return 0, err
 	}
 	rows, err := rowsRead(ctx, db, func(pool *pgxpool.Pool) error {
-		store.Store = payments.NewStore(pool)
+		store.Store = storetest.Of(payments.NewStore(pool))
 		return store.poll(ctx, 200)
 	})
 	return rows / float64(store.polls.Load()), err

@@ -8,7 +8,8 @@ import (
 	"github.com/outboxgen/outboxgen/bench/internal/report"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/personal/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 )
 
 // erasureLoad is an erasure among published events, with the bound of its time against a release.
@@ -101,7 +102,7 @@ func (s *erasureSite) fill(ctx context.Context, n int) error {
 	if _, err := s.db.Exec(ctx, fixtures.Schema("postgresql/personal")); err != nil {
 		return err
 	}
-	if _, err := s.store.Maintain(ctx, storage.MaintainParams{}); err != nil { // makes partitions
+	if _, err := parts.Of(s.store).Maintain(ctx, eventstore.MaintainParams{}); err != nil { // makes partitions
 		return err
 	}
 	if _, err := s.db.Exec(ctx, `

@@ -14,8 +14,8 @@ import (
 	"github.com/outboxgen/outboxgen/bench/internal/rival"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // sqliteLatency measures how soon an event is published after its commit if nothing else happens.

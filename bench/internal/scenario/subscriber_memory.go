@@ -18,7 +18,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/apachekafka"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/rabbitmqenv"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testenv/tempdir"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"golang.org/x/sync/errgroup"
@@ -125,7 +125,7 @@ func publishLarge(ctx context.Context, b reader.Backlog) (err error) {
 		publishing.Go(func() error {
 			return p.Publish(ctx, &outbox.Message{
 				ID: uuid.New(), Type: "document.stored", Version: 1, Source: "bench",
-				Topic: b.Topic, Key: fmt.Sprint(i % 200), ContentType: storage.ContentType,
+				Topic: b.Topic, Key: fmt.Sprint(i % 200), ContentType: eventstore.ContentType,
 				CreatedAt: time.Now(), Payload: payload,
 			})
 		})

@@ -17,14 +17,16 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	"golang.org/x/sync/errgroup"
+
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
 	"github.com/outboxgen/outboxgen/bench/internal/rival"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/personal/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/personal/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -33,7 +35,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/payload"
 	"github.com/outboxgen/outboxgen/runtime/service"
-	"golang.org/x/sync/errgroup"
 )
 
 // surveyEngine creates the databases of a survey.
@@ -105,7 +106,6 @@ type siteStore[Tx any] interface {
 	inbox.Store[Tx]
 	jobs.Store
 	Transact(context.Context, func(Tx) error) error
-	InsertEvents(context.Context, Tx, []storage.Row) error
 	DeclaredHandlers() binding.Set
 }
 
@@ -122,7 +122,9 @@ func newSite[Tx any](store siteStore[Tx], prefix string) *site {
 		if err != nil {
 			return err
 		}
-		return store.Transact(ctx, func(tx Tx) error { return store.InsertEvents(ctx, tx, rows) })
+		return store.Transact(ctx, func(tx Tx) error {
+			return storetest.Of(store).InsertEvents(ctx, tx, rows)
+		})
 	}
 	s.addJobs = func(ctx context.Context, all []events.ReceiptSendV1) error {
 		return store.Transact(ctx, func(tx Tx) error {

@@ -2,7 +2,6 @@ package precompiled
 
 import (
 	"bytes"
-	"os"
 	"testing"
 	"time"
 
@@ -19,17 +18,13 @@ func TestArchivesAreUpToDate(t *testing.T) {
 		if _, err := Build(t.Context(), failing, engine, old); err != nil {
 			t.Errorf("%s: the SQL has changed; run make generate (%v)", engine, err)
 		}
-		old, _ = os.ReadFile(LibraryFile(engine))
-		if _, err := BuildLibrary(t.Context(), failing, engine, old); err != nil {
-			t.Errorf("%s: the runtime's SQL has changed; run make generate (%v)", engine, err)
-		}
 	}
 }
 
 // variants returns a database for each combination of an engine's features, with default names.
 func variants(engine string) (all []catalogue.Database) {
-	for features := range allFeatures(engine) + 1 {
-		db := databaseWith(engine, features)
+	for features := range AllFeatures(engine) + 1 {
+		db := DatabaseWith(engine, features)
 		db.Schema, db.Prefix, db.Prefixes = "", "", catalogue.Prefixes{}
 		all = append(all, db)
 	}
@@ -39,7 +34,7 @@ func variants(engine string) (all []catalogue.Database) {
 // The runtime replaces names in compiled text. That must equal rendering the templates with them.
 func TestRenamedQueriesEqualRenderedOnes(t *testing.T) {
 	for _, engine := range dialect.Engines() {
-		from := databaseWith(engine, allFeatures(engine))
+		from := DatabaseWith(engine, AllFeatures(engine))
 		compiled, err := sql.Queries(from)
 		if err != nil {
 			t.Fatal(err)

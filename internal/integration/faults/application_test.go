@@ -9,12 +9,13 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	_ "modernc.org/sqlite" // the driver "sqlite"
+
 	pg "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	file "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/login/pglogin"
-	_ "modernc.org/sqlite" // the driver "sqlite"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // application is the generated code on one database.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // message is one that was published.
@@ -23,7 +23,7 @@ type message struct {
 // message reads what CloudEvents say, whose names have this prefix.
 func (w *world) message(prefix string, header func(string) string, received time.Time) message {
 	w.Helper()
-	m := message{received: received, store: header(storage.HeaderStore)}
+	m := message{received: received, store: header(eventstore.HeaderStore)}
 	var err error
 	m.id, err = uuid.Parse(header(prefix + "id"))
 	must(w.T, err)

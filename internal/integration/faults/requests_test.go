@@ -18,6 +18,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // requests is a client that repeats each request until an endpoint answers it.
@@ -66,7 +67,7 @@ func (m *mysqlServer) startRequests(w *world) (*requests, mysqlenv.Database) {
 }
 
 func sendRequests[Tx any](
-	w *world, store idempotency.Store[Tx], record func(context.Context, Tx, string) error,
+	w *world, store storage.Store, record func(context.Context, Tx, string) error,
 	closePool func(),
 ) *requests {
 	endpoint := &idempotency.Endpoint{Name: "request", Timeout: 500 * time.Millisecond}

@@ -20,7 +20,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -136,7 +136,7 @@ func replicaConfig(l ledger) service.Config {
 				return stores.Opened{Store: b.store, Handlers: b.bind(l.of(db.Name))}, nil
 			},
 			ForMessage: func(_ context.Context, m *outbox.Message) (string, error) {
-				name := m.Headers[storage.HeaderStore]
+				name := m.Headers[eventstore.HeaderStore]
 				if l.of(name).has(gateFile) {
 					return "", errors.New("the gate is closed")
 				}
@@ -190,7 +190,7 @@ func (d *derivedIDs) next() outbox.ID {
 
 // storedID converts the id of a store's message to the one that Enqueue returned.
 func storedID(store string, id outbox.ID) outbox.ID {
-	return storage.Identity{Name: store, Scoped: true}.EnqueuedID(id)
+	return eventstore.Identity{Name: store, Scoped: true}.EnqueuedID(id)
 }
 
 // tenantTables extend tables. The numbers of jobs and responses end in the tenant's mark.

@@ -28,6 +28,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/login/mysqllogin"
 	"github.com/outboxgen/outboxgen/runtime/login/pglogin"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
@@ -147,7 +148,7 @@ type catalogue[Tx any] struct {
 type generatedStore[Tx any] interface {
 	service.Store
 	inbox.Store[Tx]
-	idempotency.Store[Tx]
+	storage.Store
 	jobs.Store
 	Transact(context.Context, func(Tx) error) error
 }

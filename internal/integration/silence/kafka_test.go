@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/internal/wired"
@@ -116,9 +116,9 @@ func TestSweeperLeavesASilentRequestToJoin(t *testing.T) {
 
 	// A relay calls WatchBroker again after an error.
 	err = servicetest.Launch(t, func(ctx context.Context) error {
-		return s.WatchBroker(ctx, storage.WatchParams{
+		return s.WatchBroker(ctx, eventstore.WatchParams{
 			Topics: func() []string { return []string{topic} }, Report: func(error) {},
-			Settle: func([]storage.Sighting) error { return errors.New("the topic is empty") },
+			Settle: func([]eventstore.Sighting) error { return errors.New("the topic is empty") },
 		})
 	}).Wait()
 	if err == nil || !strings.Contains(err.Error(), "not answered") {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/service"
@@ -55,7 +55,7 @@ func TestBlockedKeyResumesWithinSecondsOfACommand(t *testing.T) {
 }
 
 // shortDelays must not shorten the time for which a relay watches a blocked event.
-var shortDelays = storage.Policy{MinRetryDelay: time.Second, MaxRetryDelay: 2 * time.Second}
+var shortDelays = eventstore.Policy{MinRetryDelay: time.Second, MaxRetryDelay: 2 * time.Second}
 
 func TestBlockedKeyResumesAfterItsRelayHasRestarted(t *testing.T) {
 	t.Parallel()

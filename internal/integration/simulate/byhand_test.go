@@ -11,12 +11,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -33,10 +34,11 @@ func TestEventsThatAreResetByHandAreFoundWithinAMinute(t *testing.T) {
 					CAST('{}' AS BLOB), 'application/json' FROM copies`, n, shard, key))
 		}
 		broker := new(selectiveBroker)
-		relay, err := outbox.NewRelay(unwatched{store.Reopen().Store}, broker, outbox.Config{
-			MinRetryDelay: 10_000 * time.Hour, MaxRetryDelay: 10_000 * time.Hour,
-			Logger: slog.New(slog.NewTextHandler(w.Output(), nil)),
-		})
+		relay, err := outbox.NewRelay(unwatched{storetest.Of(store.Reopen().Store)}, broker,
+			outbox.Config{
+				MinRetryDelay: 10_000 * time.Hour, MaxRetryDelay: 10_000 * time.Hour,
+				Logger: slog.New(slog.NewTextHandler(w.Output(), nil)),
+			})
 		w.Must(err)
 		servicetest.Go(w, relay.Run)
 
@@ -83,8 +85,10 @@ func (b *selectiveBroker) Publish(ctx context.Context, m *outbox.Message) error 
 }
 
 // unwatched is a store that does not watch its file for commits, which is slow to simulate.
-type unwatched struct{ *events.Store }
+type unwatched struct{ *storetest.Store }
 
-func (unwatched) Listen(context.Context, storage.ListenParams) (storage.ListenResult, error) {
-	return storage.ListenResult{}, storage.ErrUnsupported
+func (s unwatched) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (unwatched) Listen(context.Context, eventstore.ListenParams) (eventstore.ListenResult, error) {
+	return eventstore.ListenResult{}, eventstore.ErrUnsupported
 }

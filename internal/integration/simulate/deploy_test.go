@@ -13,6 +13,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -49,7 +50,7 @@ func withMailer(c *service.Config) {
 // announcements counts the sets of consumers that a store records.
 func announcements(w *simulate.World, s *simulate.Store) (n int) {
 	w.Helper()
-	processes, err := s.ListProcesses(w.Context())
+	processes, err := parts.Of(s).Processes.ListProcesses(w.Context())
 	w.Must(err)
 	for _, p := range processes {
 		if strings.HasPrefix(p.Report, `{"roster"`) {

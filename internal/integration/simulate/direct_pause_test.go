@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -102,7 +101,7 @@ func TestDirectPauseIsReported(t *testing.T) {
 }
 
 // opaque wraps an inbox without embedding it, and so hides its pause.
-type opaque struct{ inboxstore.Maintained }
+type opaque struct{ inbox.Maintained }
 
 func TestDirectConsumerThatWouldIgnoreAPauseCannotBePaused(t *testing.T) {
 	simulate.Test(t, func(w *simulate.World) {

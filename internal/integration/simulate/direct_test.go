@@ -18,6 +18,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
+	"github.com/outboxgen/outboxgen/internal/runtime/presence"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -151,7 +153,7 @@ func enqueue(w *simulate.World, s *simulate.Store, e entry, versions ...int) {
 	}
 	rows, err := outbox.EncodeVersions(w.Context(), 1, all)
 	w.Must(err)
-	w.Must(s.InsertRows(w.Context(), rows))
+	w.Must(storetest.Of(s).InsertRows(w.Context(), rows))
 }
 
 // reader is a consumer of one version. Its labels are "NAME KEY N".
@@ -236,7 +238,8 @@ func reading(readers ...*reader) simulate.Change {
 
 // storeOf returns the generated store of a service that has only one.
 func storeOf(c *service.Config) *events.Store {
-	return c.Handlers.Consumers[0].Inbox.(*inbox.Inbox[*sql.Tx]).Member().Store.(*events.Store)
+	return c.Handlers.Consumers[0].Inbox.(*inbox.Inbox[*sql.Tx]).Member().(
+presence.Member).Store.Catalogue.(*events.Store)
 }
 
 // order returns the numbers of the events of a key that a consumer has applied, as digits.

@@ -13,11 +13,14 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	personal "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -175,9 +178,11 @@ func TestErasureWaitsForAnEventThatALaterStorePublishesMeanwhile(t *testing.T) {
 
 // passingOn is a store whose handlers pass data on. It calls scanned before it reads a page.
 type passingOn struct {
-	*personal.Store
+	*storetest.Store
 	scanned func()
 }
+
+func (s passingOn) Parts() storage.Parts { return s.ReplacedBy(s) }
 
 func (s passingOn) Erasure(tx any) (erasestore.Store, error) {
 	db, err := s.Store.Erasure(tx)
@@ -218,7 +223,7 @@ func eraseWhileAHandlerEmits(t *testing.T, names ...string) {
 			open := c.Stores.Open
 			c.Stores.Open = func(ctx context.Context, d *stores.Database) (stores.Opened, error) {
 				opened, err := open(ctx, d)
-				opened.Store = passingOn{opened.Store.(*personal.Store), func() {
+				opened.Store = passingOn{storetest.Of(opened.Store), func() {
 					if time.Now().After(waited) && emitted.Add(1) == 1 {
 						lag.Store(1)
 					}

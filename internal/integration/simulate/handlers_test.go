@@ -13,14 +13,16 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
+
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
@@ -214,12 +216,15 @@ func TestUnknownVersionOfAFailingEventIsNotListedAsRetrying(t *testing.T) {
 
 // withoutGrant is a connection whose role may not write inbox_attempt. SQLite has no roles, so this
 // returns MySQL's error.
-type withoutGrant struct{ *events.Store }
+type withoutGrant struct{ *storetest.Store }
+
+func (s withoutGrant) Parts() storage.Parts { return s.ReplacedBy(s) }
 
 func (withoutGrant) CountFailure(
-	context.Context, *sql.Tx, inboxstore.CountFailureParams,
-) (inboxstore.CountFailureResult, error) {
-	return inboxstore.CountFailureResult{}, errors.New("Error 1142 (42000): INSERT command denied")
+	context.Context, any, consumerstore.CountFailureParams,
+) (consumerstore.CountFailureResult, error) {
+	return consumerstore.CountFailureResult{},
+		errors.New("Error 1142 (42000): INSERT command denied")
 }
 
 func TestMissingGrantOfAnyConsumersConnectionIsReported(t *testing.T) {
@@ -228,14 +233,16 @@ func TestMissingGrantOfAnyConsumersConnectionIsReported(t *testing.T) {
 		w.Start(func(c *service.Config) {
 			routes := map[string]inbox.Route[*sql.Tx]{mailer.handles: mailer.handle}
 			c.Handlers.AddConsumer(mailer.name, "", true,
-				inbox.New(mailer.name, withoutGrant{storeOf(c)}, routes).
+				inbox.New(mailer.name,
+					storetest.Typed[*sql.Tx](withoutGrant{storetest.Of(storeOf(c))}), routes).
 					Configure(c.Handlers.Consumers[0].Inbox.Config()))
 		})
 		store.Await(store.Event())
 		simulate.Pass(12 * time.Second)
 		w.Status().Has(`consumer mailer: .*GRANT .* ON inbox_attempt`).Lacks(`capturer: .*GRANT`)
 		w.Command(0, "verify", func(c *service.Config) {
-			c.Handlers.Consumers[0].Inbox = inbox.New("capturer", withoutGrant{storeOf(c)},
+			c.Handlers.Consumers[0].Inbox = inbox.New("capturer",
+				storetest.Typed[*sql.Tx](withoutGrant{storetest.Of(storeOf(c))}),
 				map[string]inbox.Route[*sql.Tx]{}).Configure(c.Handlers.Consumers[0].Inbox.Config())
 		}).Has(`WARNING rights: consumer capturer: .*GRANT`)
 	})

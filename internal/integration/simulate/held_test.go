@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -45,7 +45,7 @@ func inEveryOrder(t *testing.T, test func(*simulate.World, simulate.Change, arra
 // defaultReader has the default policy, and fails on event 1.
 func defaultReader(err error) *reader {
 	r := readerOf(1)
-	r.config = func(c *inbox.Config) { c.OnFailure = inboxstore.PolicyDefault }
+	r.config = func(c *inbox.Config) { c.OnFailure = inbox.PolicyDefault }
 	r.failWith(err)
 	return r
 }
@@ -119,7 +119,7 @@ func TestAnotherConsumersFailuresDoNotShortenAConsumersAttempts(t *testing.T) {
 	inEveryOrder(t, func(w *simulate.World, direct simulate.Change, reading arrangement) {
 		store, r := w.Single(), defaultReader(errRates)
 		r.config = func(c *inbox.Config) {
-			c.OnFailure, c.MaxAttempts = inboxstore.PolicyDefault, 9
+			c.OnFailure, c.MaxAttempts = inbox.PolicyDefault, 9
 		}
 		other := &reader{name: "auditor", handles: "charge.created@1"}
 		other.failWith(errRates)
@@ -298,7 +298,7 @@ func testFullMaxWaiting(w *simulate.World, backlog int) {
 	rows, err := outbox.Encode(w.Context(), 1,
 		slices.Repeat([]entry{{key: "a", N: 2, version: 1}}, backlog))
 	w.Must(err)
-	w.Must(store.InsertRows(w.Context(), rows))
+	w.Must(storetest.Of(store).InsertRows(w.Context(), rows))
 
 	w.Start(reading(r), func(c *service.Config) { c.Subscriber.MaxWaiting = 3 })
 	awaitCalls(w, r, 1)
@@ -320,7 +320,7 @@ func testFullMaxWaiting(w *simulate.World, backlog int) {
 }
 
 // refusingWrapper refuses every message before its inbox gets it.
-type refusingWrapper struct{ inboxstore.Maintained }
+type refusingWrapper struct{ inbox.Maintained }
 
 func (refusingWrapper) Handle(context.Context, *outbox.Message) (inbox.Outcome, error) {
 	return inbox.OutcomeFailed, errors.New("the signature is invalid")

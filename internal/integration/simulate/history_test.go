@@ -10,11 +10,15 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
@@ -112,15 +116,15 @@ type lockedStore struct {
 }
 
 func (s lockedStore) Inspect(
-	ctx context.Context, p storage.InspectParams,
-) (storage.InspectResult, error) {
+	ctx context.Context, p eventstore.InspectParams,
+) (eventstore.InspectResult, error) {
 	if s.table == "outbox" {
-		return storage.InspectResult{}, simulate.Sleep(ctx, time.Hour)
+		return eventstore.InspectResult{}, simulate.Sleep(ctx, time.Hour)
 	}
-	return s.Store.Inspect(ctx, p)
+	return parts.Of(s.Store).Inspect(ctx, p)
 }
 
-func (s lockedStore) JobStore() jobstore.DB { return lockedJobs{s.Store.JobStore()} }
+func (s lockedStore) JobStore() jobstore.DB { return lockedJobs{parts.Of(s.Store).Jobs} }
 
 type lockedJobs struct{ jobstore.DB }
 
@@ -161,22 +165,26 @@ func TestHistoryOfAKeyWithManyJobsHasItsLatest(t *testing.T) {
 
 // busyStore has published one event of the key, and after it an endless series of others.
 type busyStore struct {
-	*events.Store
+	*storetest.Store
 	first    time.Time
 	interval time.Duration
 }
 
+func (s busyStore) Parts() storage.Parts { return s.ReplacedBy(s) }
+
 func (s busyStore) FindEvents(
-	ctx context.Context, p storage.FindEventsParams,
-) (r storage.FindEventsResult, _ error) {
-	if p.State != storage.StatePublished {
+	ctx context.Context, p eventstore.FindEventsParams,
+) (r eventstore.FindEventsResult, _ error) {
+	if p.State != eventstore.StatePublished {
 		return s.Store.FindEvents(ctx, p)
 	}
 	if p.Filter.Key != "" {
 		p.Limit = 1
 	}
 	for seq := p.After.Seq + 1; len(r.Events) < p.Limit; seq++ {
-		e := storage.EventStatus{State: p.State, At: s.first.Add(time.Duration(seq) * s.interval)}
+		e := eventstore.EventStatus{
+			State: p.State, At: s.first.Add(time.Duration(seq) * s.interval),
+		}
 		e.ID, e.Seq, e.CreatedAt = uuid.New(), seq, e.At
 		e.Type, e.Version, e.Key = "order.placed", 1, p.Filter.Key
 		r.Events = append(r.Events, e)
@@ -189,7 +197,7 @@ func TestHistoryWarnsOfItsBoundOnlyIfTheSearchEndedSoonAfterTheStory(t *testing.
 		store := w.Single()
 		historyAt := func(interval time.Duration) simulate.Output {
 			return w.Command(0, "history 42", func(c *service.Config) {
-				c.Store = busyStore{store.Store, time.Now().Add(-time.Hour), interval}
+				c.Store = busyStore{storetest.Of(store.Store), time.Now().Add(-time.Hour), interval}
 			})
 		}
 		const warning = `stopped after 5000 published events`

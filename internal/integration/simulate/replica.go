@@ -11,11 +11,13 @@ import (
 	"sync/atomic"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
@@ -35,7 +37,8 @@ func (w *World) config(changes []Change) (c service.Config, closeStore func()) {
 	closeStore = func() {}
 	if w.single != nil {
 		s := w.connect(w.single.Location)
-		c.Store, c.Handlers, closeStore = polled{s.Store}, w.bind(s.Store, ""), s.close
+		c.Store, c.Handlers, closeStore = polled{storetest.Of(s.Store)}, w.bind(s.Store, ""),
+			s.close
 	} else {
 		c.Handlers = w.bind(new(events.Store), "")
 		c.Stores = &stores.Config{
@@ -63,10 +66,12 @@ func (w *World) open(_ context.Context, d *stores.Database) (stores.Opened, erro
 
 // polled is a store that does not watch its file for commits. Watching takes a query every 2 ms,
 // which would be most of a simulation's CPU time. A service with several stores never watches.
-type polled struct{ *events.Store }
+type polled struct{ *storetest.Store }
 
-func (polled) Listen(context.Context, storage.ListenParams) (storage.ListenResult, error) {
-	return storage.ListenResult{}, storage.ErrUnsupported
+func (s polled) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (polled) Listen(context.Context, eventstore.ListenParams) (eventstore.ListenResult, error) {
+	return eventstore.ListenResult{}, eventstore.ErrUnsupported
 }
 
 // Replica is a running process of the service, with its own connections.

@@ -9,9 +9,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -126,10 +127,10 @@ func (w *world) checkLanes() {
 
 // holdsKey reports whether e gives its key a reason to wait.
 func (w *world) holdsKey(e *event) bool {
-	if w.isStrict(e) && e.inOutbox && e.state == storage.StateDead {
+	if w.isStrict(e) && e.inOutbox && e.state == eventstore.StateDead {
 		return true
 	}
-	if e.refusals > 0 && e.inOutbox && e.state == storage.StatePending {
+	if e.refusals > 0 && e.inOutbox && e.state == eventstore.StatePending {
 		return true
 	}
 	if e.failures == 0 && !(e.unknown() && w.Unknown == "wait") {
@@ -139,7 +140,7 @@ func (w *world) holdsKey(e *event) bool {
 		return true
 	}
 	// The local transport retries an event after its delay, whatever has become of it in the inbox.
-	if e.inOutbox && e.state == storage.StatePending {
+	if e.inOutbox && e.state == eventstore.StatePending {
 		return true
 	}
 	// A relay's last attempt counts as leaving the key's order, but the broker may accept it.
@@ -271,7 +272,7 @@ func (w *world) checkAttempts(e *event) {
 	// A relay counts attempts in advance when it takes over, and when it has lost its database.
 	if w.simulated && !w.crashed && w.databaseCalm.IsZero() && e.missed == 0 && !e.corrected &&
 		!e.lane.unsure && e.chargeable()+e.refusals == 0 &&
-		(e.charged > 1 || e.inOutbox && e.state == storage.StateDead && !e.freed) {
+		(e.charged > 1 || e.inOutbox && e.state == eventstore.StateDead && !e.freed) {
 		w.fail("attempts", "the relay has counted %d attempts for %v, which is %v",
 			e.charged, e, e.state)
 	}

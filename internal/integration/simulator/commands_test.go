@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 )
 
@@ -115,7 +115,7 @@ func (w *world) changeAs(ctx context.Context, r *replica, command string) (rows 
 func selects(command string, e *event) bool {
 	switch {
 	case strings.HasPrefix(command, "dead"):
-		return e.inOutbox && e.state == storage.StateDead
+		return e.inOutbox && e.state == eventstore.StateDead
 	case strings.HasPrefix(command, "inbox discard"):
 		waiting := strings.Contains(command, "--waiting")
 		return slices.ContainsFunc(e.rows,

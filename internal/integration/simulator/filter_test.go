@@ -7,8 +7,9 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+
 	"github.com/outboxgen/outboxgen/internal/testutil/members"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // filters holds, for each field of the operators' filter, arguments that select no row of any plan.

@@ -8,8 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -84,7 +86,7 @@ type event struct {
 	calledIn    versions                 // that of its last invocation
 	left        bool                     // it left its key's order, as parked or as a dead letter
 	rows        []inboxstore.DeadMessage // in the inbox's list
-	state       storage.State            // in the outbox, if inOutbox
+	state       eventstore.State         // in the outbox, if inOutbox
 	inOutbox    bool
 	freed       bool      // events park may have made it a dead letter that blocks no key
 	charged     int       // the most attempts that a relay has counted for it
@@ -190,8 +192,8 @@ func (w *world) observe(d *database) {
 		e.rows, e.inOutbox = nil, false
 	}
 	d.strayLetters = nil
-	w.readOutbox(d, storage.StatePending)
-	w.readOutbox(d, storage.StateDead)
+	w.readOutbox(d, eventstore.StatePending)
+	w.readOutbox(d, eventstore.StateDead)
 	listed, err := d.store.ListDeadMessages(w.t.Context(), inboxstore.ListDeadMessagesParams{
 		Filter: inboxstore.Filter{State: inboxstore.StateAny}, Limit: 10_000, Payloads: true,
 	})
@@ -212,7 +214,7 @@ func (w *world) observe(d *database) {
 	for _, e := range mine {
 		if e.doomed && !e.applied() && !e.discarded {
 			r, err := d.store.Handled(w.t.Context(),
-				inboxstore.HandledParams{Consumer: consumer, Event: e.published})
+				consumerstore.HandledParams{Consumer: consumer, Event: e.published})
 			if w.read(err) && r.Handled {
 				handled = append(handled, e)
 			}
@@ -234,16 +236,16 @@ func (w *world) noteReplaced(correction *event, all []*event) {
 	}
 }
 
-func (w *world) readOutbox(d *database, state storage.State) {
-	r, err := d.store.FindEvents(w.t.Context(),
-		storage.FindEventsParams{State: state, Limit: 10_000, Payloads: true})
+func (w *world) readOutbox(d *database, state eventstore.State) {
+	r, err := parts.Of(d.store).FindEvents(w.t.Context(),
+		eventstore.FindEventsParams{State: state, Limit: 10_000, Payloads: true})
 	w.read(err)
 	for _, row := range r.Events {
 		if row.Topic == echoTopic {
 			continue
 		}
 		if strings.Contains(row.Topic, bystander) { // an independent consumer's copy
-			if state == storage.StateDead {
+			if state == eventstore.StateDead {
 				d.strayLetters = append(d.strayLetters, row.ID.String())
 			}
 		} else if e := w.eventOf(row.Payload); e != nil {
@@ -253,16 +255,16 @@ func (w *world) readOutbox(d *database, state storage.State) {
 			if w.simulated && isRefused && int(row.Attempts)-e.refusals > relayAttempts/2 {
 				w.fail("attempts", "a read-only topic cost %v %d attempts", e, row.Attempts)
 			}
-			if state == storage.StatePending && !w.Local && e.refusals == 0 {
+			if state == eventstore.StatePending && !w.Local && e.refusals == 0 {
 				continue // no handler's failure keeps it there
 			}
 			e.inOutbox, e.state = true, state
-			if state == storage.StateDead {
+			if state == eventstore.StateDead {
 				e.letter, e.left = row.ID, e.left || e.freed
 				w.noteReplaced(e, w.events)
 			}
 			// After the last attempt, a relay goes on before it has stored the dead letter.
-			isGivenUp := state == storage.StateDead || row.Attempts >= relayAttempts-1
+			isGivenUp := state == eventstore.StateDead || row.Attempts >= relayAttempts-1
 			// Without a broker, only an operator lets a key pass a blocking consumer's event.
 			isKept := w.Local && w.OnFailure == "block"
 			if isGivenUp && !w.isStrict(e) && !isKept {

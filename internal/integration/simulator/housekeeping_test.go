@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 )
 
@@ -49,7 +49,7 @@ func (w *world) purge(rows string) {
 		return
 	}
 
-	isDead := func(e *event) bool { return e.inOutbox && e.state == storage.StateDead }
+	isDead := func(e *event) bool { return e.inOutbox && e.state == eventstore.StateDead }
 	var blocking []*event
 	w.locked(func() {
 		w.observeAll()

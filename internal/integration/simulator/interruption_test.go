@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 // interruptionFeatures is like features, for commands that end early.

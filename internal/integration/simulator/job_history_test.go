@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -181,7 +180,7 @@ func (w *jobWorld) observeJobs() {
 	w.readWrites()
 	listed := w.now()
 	w.rows = map[outbox.ID]jobs.Status{}
-	unlisted := jobstore.Filter{After: w.unlisted}
+	unlisted := jobs.Filter{After: w.unlisted}
 	for row, err := range jobs.OperatorOf(w.operator.store).List(w.ctx, unlisted) {
 		if !w.read(err) {
 			return

@@ -102,7 +102,7 @@ func endpointsOf[Tx any](w *jobWorld, a *app, s txStore[Tx]) map[string]http.Han
 	})
 	return map[string]http.Handler{
 		"direct":     idempotency.Handler(s, declare("direct"), scope, handle, log),
-		"middleware": idempotency.Middleware[Tx](s, wrapped, scope, log)(existing),
+		"middleware": idempotency.Middleware(s, wrapped, scope, log)(existing),
 		"finish":     idempotency.FinishHandler(s, finished, scope, handle, enqueue, log),
 	}
 }

@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 )
 
 func TestServersJobsPostgreSQL(t *testing.T) {
@@ -20,7 +22,7 @@ func TestServersJobsPostgreSQL(t *testing.T) {
 			pool, err := w.pgxPool(link, nil)
 			must(w.t, err)
 			s := postgres.NewStore(pool)
-			c.db = s.JobStore()
+			c.db = parts.Of(s).Jobs
 			return appOf[pgx.Tx](w, struct {
 				generated
 				*catalogue
@@ -35,7 +37,7 @@ func TestServersJobsMySQL(t *testing.T) {
 		create: createMySQL("mysql/payments"), locksKeys: true,
 		newApp: func(w *jobWorld, link string, c *catalogue) *app {
 			s := mysql.NewStore(w.pool(link))
-			c.db = s.JobStore()
+			c.db = parts.Of(s).Jobs
 			return appOf[*sql.Tx](w, struct {
 				generated
 				*catalogue

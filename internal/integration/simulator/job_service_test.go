@@ -8,12 +8,14 @@ import (
 	"time"
 
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
-	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
@@ -98,7 +100,7 @@ type jobStore interface {
 // txStore adds the methods that depend on the driver.
 type txStore[Tx any] interface {
 	jobStore
-	idempotency.Store[Tx]
+	storage.Store
 	Atomically(context.Context, func(context.Context, Tx) error) error
 }
 
@@ -125,19 +127,23 @@ var jobsOnSQLite = engine{
 	create:    createSQLite("sqlite/payments"),
 	newApp: func(w *jobWorld, link string, c *catalogue) *app {
 		s := sqlite.NewStore(w.pool(link))
-		c.db = s.JobStore()
+		c.db = parts.Of(s).Jobs
 		return appOf[*sql.Tx](w, struct {
 			pollingStore
 			*catalogue
-		}{pollingStore{s}, c})
+		}{pollingStore{storetest.Of(s)}, c})
 	},
 }
 
 // pollingStore does not watch the file for commits, which would take a query every 2 ms.
-type pollingStore struct{ *sqlite.Store }
+type pollingStore struct{ *storetest.Store }
 
-func (pollingStore) Listen(context.Context, storage.ListenParams) (storage.ListenResult, error) {
-	return storage.ListenResult{}, storage.ErrUnsupported
+func (s pollingStore) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (pollingStore) Listen(
+	context.Context, eventstore.ListenParams,
+) (eventstore.ListenResult, error) {
+	return eventstore.ListenResult{}, eventstore.ErrUnsupported
 }
 
 // openApp does the work of generated code for a replica, or for the operator if r is nil.
@@ -197,7 +203,7 @@ func (w *jobWorld) config(r *replica) service.Config {
 	a := w.operator
 	if r != nil {
 		a = w.openApp(r)
-		w.useMiddleware(a.store.Doorbell())
+		w.useMiddleware(parts.Of(a.store).Doorbell)
 		w.locked(func() { w.apps[r.place] = a })
 	}
 	return service.Config{Logger: w.log, Store: a.store, Handlers: a.handlers, Jobs: jobs.Config{

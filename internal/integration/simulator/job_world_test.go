@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -120,7 +121,7 @@ func (w *jobWorld) do(s step) {
 	if w.Wakeups {
 		w.locked(func() {
 			for _, a := range w.apps {
-				a.store.Doorbell().Ring()
+				parts.Of(a.store).Doorbell.RingAll()
 			}
 		})
 	}

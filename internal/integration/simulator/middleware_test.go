@@ -3,7 +3,7 @@ package simulator
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -21,7 +21,7 @@ func (c chooser) addMiddleware(p plan) plan {
 
 // useMiddleware does the work of the generated Store.Use for a replica's store. The middleware
 // records each transaction's tenant, as one for row-level security would set it.
-func (w *world) useMiddleware(doorbell *storage.Doorbell) {
+func (w *world) useMiddleware(doorbell *eventstore.Doorbell) {
 	if !w.StoreMiddleware {
 		return
 	}

@@ -12,8 +12,10 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
@@ -22,7 +24,6 @@ import (
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/stores"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 const (
@@ -137,7 +138,7 @@ func (w *world) config(r *replica) service.Config {
 		s := w.databases[0].store
 		if r != nil {
 			s = w.openStore(w.databases[0], r)
-			w.useMiddleware(s.Doorbell())
+			w.useMiddleware(parts.Of(s).Doorbell)
 		}
 		c.Store, c.Handlers = s, w.bind(s, r)
 		return c
@@ -154,7 +155,7 @@ func (w *world) config(r *replica) service.Config {
 			if err != nil {
 				return stores.Opened{}, err
 			}
-			w.useMiddleware(s.Doorbell())
+			w.useMiddleware(parts.Of(s).Doorbell)
 			return stores.Opened{Store: s, Handlers: w.bind(s, r)}, nil
 		},
 	}
@@ -215,7 +216,7 @@ func (w *world) dialer(r *replica) func(context.Context, string, string) (net.Co
 }
 
 var policies = map[string]inbox.Policy{
-	"park": inbox.PolicyPark, "block": inbox.PolicyBlock, "hold": inboxstore.PolicyDefault,
+	"park": inbox.PolicyPark, "block": inbox.PolicyBlock, "hold": inbox.PolicyDefault,
 	"wait": inbox.PolicyWait, "ignore": inbox.PolicyIgnore,
 }
 

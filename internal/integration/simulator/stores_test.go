@@ -10,15 +10,19 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/personal/events"
 	databasesql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/stores"
@@ -137,7 +141,7 @@ func (t pgxTx) exec(ctx context.Context, statement string) error {
 // store is a generated store whose method InTx comes from hooks.
 type store interface {
 	service.Store
-	Handled(context.Context, inboxstore.HandledParams) (inboxstore.HandledResult, error)
+	Handled(context.Context, consumerstore.HandledParams) (consumerstore.HandledResult, error)
 	ListDeadMessages(
 		context.Context, inboxstore.ListDeadMessagesParams,
 	) (inboxstore.ListDeadMessagesResult, error)
@@ -205,16 +209,18 @@ var onSQLite = engine{
 	newStore: onDatabaseSQL(func(w *world, p sqlPool) store {
 		// A generated store runs one transaction at a time, so each needs a store of its own.
 		inner := func() inbox.Store[*sql.Tx] { return sqlite.NewStore(p.db) }
-		return sqliteStore{sqlite.NewStore(p.db), p,
+		return sqliteStore{storetest.Of(sqlite.NewStore(p.db)), p,
 			&hooks[*sql.Tx]{w, inner, newServerPool(w.t, int(w.connections.Load()))}}
 	}),
 }
 
 type sqliteStore struct {
-	*sqlite.Store
+	*storetest.Store
 	sqlPool
 	*hooks[*sql.Tx]
 }
+
+func (s sqliteStore) Parts() storage.Parts { return s.ReplacedBy(s) }
 
 // ReconcileRules leaves out the fixture's rules, whose tables the simulator does not create.
 func (sqliteStore) ReconcileRules() []reconcile.Rule { return nil }
@@ -227,16 +233,18 @@ func (s sqliteStore) enqueue(
 }
 
 // Listen does not watch the file for commits, whose many queries would slow the simulation.
-func (sqliteStore) Listen(context.Context, storage.ListenParams) (storage.ListenResult, error) {
-	return storage.ListenResult{}, storage.ErrUnsupported
+func (sqliteStore) Listen(
+	context.Context, eventstore.ListenParams,
+) (eventstore.ListenResult, error) {
+	return eventstore.ListenResult{}, eventstore.ErrUnsupported
 }
 
 // Claim treats the claims of suspended transactions as locked, as a database server would.
 func (s sqliteStore) Claim(
-	ctx context.Context, tx *sql.Tx, p inboxstore.ClaimParams,
-) (inboxstore.ClaimResult, error) {
+	ctx context.Context, tx any, p consumerstore.ClaimParams,
+) (consumerstore.ClaimResult, error) {
 	if p.Consumer == consumer && s.w.isClaimed(p.Event, sqlTx{tx}) {
-		return inboxstore.ClaimResult{Claim: inboxstore.ClaimInFlight}, nil
+		return consumerstore.ClaimResult{Claim: consumerstore.ClaimInFlight}, nil
 	}
 	return s.Store.Claim(ctx, tx, p)
 }
@@ -246,8 +254,8 @@ func (s sqliteStore) Claim(
 // take no time. In a crowd they would have to wait for capacity, so there such an attempt continues
 // the unfinished one instead.
 func (s sqliteStore) BeginAttempt(
-	ctx context.Context, p inboxstore.BeginAttemptParams,
-) (inboxstore.BeginAttemptResult, error) {
+	ctx context.Context, p consumerstore.BeginAttemptParams,
+) (consumerstore.BeginAttemptResult, error) {
 	if p.Below > 0 {
 		s.w.locked(func() { s.w.isolated[p.Event] = true })
 	}

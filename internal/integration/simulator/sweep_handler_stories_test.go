@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
-	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -46,7 +46,7 @@ func (p *process) useMiddleware() {
 	write := func(ctx context.Context, tx any, side string) error {
 		return wrap(tx).exec(ctx, "INSERT INTO wrapped (side) VALUES ('"+side+"')")
 	}
-	binding.Use(p.store.Doorbell(),
+	storetest.Use(p.store,
 		func(ctx context.Context, tx any, next func(context.Context) error) error {
 			if err := write(ctx, tx, "before"); err != nil {
 				return err

@@ -7,8 +7,11 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // phase is a part of a story in which some calls get new names. A call can thus fail when it first
@@ -65,7 +68,9 @@ type gate struct {
 	reached, opened chan struct{}
 }
 
-func (t relayTap) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
+func (t relayTap) Read(
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
 	state := &t.w.relay
 	for label, at := range state.positions.Range {
 		for _, r := range p.Shards {
@@ -79,20 +84,21 @@ func (t relayTap) Read(ctx context.Context, p storage.ReadParams) (storage.ReadR
 	if t.w.withoutStatus {
 		p.Status = nil
 	}
-	result, err := t.inner.Read(ctx, p)
+	result, err := parts.Of(t.inner).Read(ctx, p)
 	for _, item := range result.Items {
 		if item.Key == "a" {
-			state.positions.Store(labelOf(&item.Message), item.Position)
+			state.positions.Store(labelOf(new(consumerstore.MessageOf(item.Message))),
+				item.Position)
 		}
 	}
 	return result, err
 }
 
 func (t relayTap) Watermark(
-	ctx context.Context, p storage.WatermarkParams,
-) (storage.WatermarkResult, error) {
+	ctx context.Context, p eventstore.WatermarkParams,
+) (eventstore.WatermarkResult, error) {
 	t.pass(ctx, "Watermark")
-	return t.inner.Watermark(ctx, p)
+	return parts.Of(t.inner).Watermark(ctx, p)
 }
 
 func (t relayTap) pass(ctx context.Context, method string) {

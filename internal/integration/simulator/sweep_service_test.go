@@ -16,12 +16,15 @@ import (
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	personal "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
 
@@ -125,22 +128,26 @@ func sweptSQLite(w *trial) (*sql.DB, func(context.Context) *process) {
 			return processOf(w, c, s.EnqueueVersions, struct {
 				polledPersonal
 				*catalogue
-			}{polledPersonal{s}, c})
+			}{polledPersonal{storetest.Of(s)}, c})
 		}
 		s := sqlite.NewStore(pool)
 		c := newCatalogue(sqlite.Service, s)
 		return processOf(w, c, s.EnqueueVersions, struct {
 			pollingStore
 			*catalogue
-		}{pollingStore{s}, c})
+		}{pollingStore{storetest.Of(s)}, c})
 	}
 }
 
 // polledPersonal is like pollingStore.
-type polledPersonal struct{ *personal.Store }
+type polledPersonal struct{ *storetest.Store }
 
-func (polledPersonal) Listen(context.Context, storage.ListenParams) (storage.ListenResult, error) {
-	return storage.ListenResult{}, storage.ErrUnsupported
+func (s polledPersonal) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (polledPersonal) Listen(
+	context.Context, eventstore.ListenParams,
+) (eventstore.ListenResult, error) {
+	return eventstore.ListenResult{}, eventstore.ErrUnsupported
 }
 
 // ReconcileRules leaves out the fixture's rules, whose tables the stories do not create.
@@ -153,7 +160,7 @@ func poolOf(t *testing.T, connect connector) *sql.DB {
 }
 
 func newCatalogue(service string, s jobs.Store) *catalogue {
-	return &catalogue{db: s.JobStore(), handlers: binding.Set{
+	return &catalogue{db: parts.Of(s).Jobs, handlers: binding.Set{
 		Service: service, Types: []outbox.PayloadType{outbox.PayloadTypeOf[note]("label")},
 	}}
 }
@@ -361,7 +368,7 @@ func sweptEndpoints[Tx any](p *process, s txStore[Tx]) map[string]http.Handler {
 	})
 	return map[string]http.Handler{
 		"direct":     idempotency.Handler(s, declare("direct"), scope, handle, log),
-		"middleware": idempotency.Middleware[Tx](s, wrapped, scope, log)(existing),
+		"middleware": idempotency.Middleware(s, wrapped, scope, log)(existing),
 		"finish":     idempotency.FinishHandler(s, finished, scope, accept, enqueue, log),
 	}
 }

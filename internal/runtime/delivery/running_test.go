@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 func TestEachConsumersLongestAttemptsAreListedUntilTheyEnd(t *testing.T) {
@@ -18,10 +19,10 @@ func TestEachConsumersLongestAttemptsAreListedUntilTheyEnd(t *testing.T) {
 		ctx := t.Context()
 		var attempts []env.Attempt
 		for range 100 {
-			attempts = append(attempts, r.Begin(ctx, "busy", &storage.Message{ID: uuid.New()}))
+			attempts = append(attempts, r.Begin(ctx, "busy", env.Event{ID: uuid.New()}))
 			time.Sleep(time.Second)
 		}
-		attempts = append(attempts, r.Begin(ctx, "quiet", &storage.Message{ID: uuid.New()}))
+		attempts = append(attempts, r.Begin(ctx, "quiet", env.Event{ID: uuid.New()}))
 		time.Sleep(time.Second)
 		all := r.Slow()
 		if len(all) != maxRunning+1 || all[0].Age != 101*time.Second ||
@@ -40,14 +41,15 @@ func TestEachConsumersLongestAttemptsAreListedUntilTheyEnd(t *testing.T) {
 func TestFirstSlowFailureOfAMessageIsRemembered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var r Running
-		m := &storage.Message{ID: uuid.New(), Type: "order.placed", Version: 2}
+		m := &outbox.Message{ID: uuid.New(), Type: "order.placed", Version: 2}
 		for range 3 {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			a := r.Begin(ctx, "stock", m)
+			a := r.Begin(ctx, "stock", env.Event{ID: m.ID, Type: m.Type, Version: m.Version})
 			<-ctx.Done()
 			a.End(ctx.Err())
 			cancel()
-			r.Begin(ctx, "fast", m).End(errors.New("a bug"))
+			r.Begin(ctx, "fast",
+				env.Event{ID: m.ID, Type: m.Type, Version: m.Version}).End(errors.New("a bug"))
 		}
 		want := SlowAttempt{"stock", "order.placed@2", m.ID, 3 * time.Minute, time.Minute}
 		if got := r.Failed(); len(got) != 1 || got[0] != want {
@@ -64,9 +66,9 @@ func BenchmarkAttempt(b *testing.B) {
 	ctx := env.With(b.Context(), env.Env{Attempts: new(Running)})
 	b.ReportAllocs()
 	b.RunParallel(func(pb *testing.PB) {
-		m := &storage.Message{ID: uuid.New()}
+		m := &outbox.Message{ID: uuid.New()}
 		for pb.Next() {
-			env.BeginAttempt(ctx, "stock", m).End(nil)
+			BeginAttempt(ctx, "stock", m).End(nil)
 		}
 	})
 }

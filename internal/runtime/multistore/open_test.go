@@ -5,16 +5,18 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 func TestDirectNamesTheStoreInAdviceToMigrate(t *testing.T) {
 	missing := fmt.Errorf("%w: 2_orders.sql", outbox.ErrMigrationMissing)
-	schema := storage.Schema{Features: []storage.FeatureVersion{{Feature: "outbox", Version: 1}}}
-	missingRows := schema.Check([]storage.SchemaVersion{})
+	schema := eventstore.Schema{
+		Features: []eventstore.FeatureVersion{{Feature: "outbox", Version: 1}},
+	}
+	missingRows := schema.Check([]eventstore.SchemaVersion{})
 	wrapped := fmt.Errorf("check: %w (again)",
-		storage.MigrateAdvice{Err: missing, Rest: ", and wait"})
+		eventstore.MigrateAdvice{Err: missing, Rest: ", and wait"})
 	for _, c := range []struct {
 		err  error
 		want string

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/stores"
@@ -25,11 +25,13 @@ type pausable struct {
 	reads         atomic.Int32
 }
 
-func (p *pausable) Peek(ctx context.Context, _ storage.PeekParams) (storage.PeekResult, error) {
+func (p *pausable) Peek(
+	ctx context.Context, _ eventstore.PeekParams,
+) (eventstore.PeekResult, error) {
 	if !waits.Sleep(ctx, p.delay) {
-		return storage.PeekResult{}, ctx.Err()
+		return eventstore.PeekResult{}, ctx.Err()
 	}
-	r, err := p.fake.Peek(ctx, storage.PeekParams{})
+	r, err := p.fake.Peek(ctx, eventstore.PeekParams{})
 	r.Paused = p.paused.Load() || p.other.Load()
 	return r, err
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/connbudget"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
@@ -21,9 +21,9 @@ type schema struct {
 	looks  atomic.Int32
 }
 
-func (s *schema) Peek(ctx context.Context, p storage.PeekParams) (storage.PeekResult, error) {
+func (s *schema) Peek(ctx context.Context, p eventstore.PeekParams) (eventstore.PeekResult, error) {
 	if s.looks.Add(1); s.locked.Load() {
-		return storage.PeekResult{}, connbudget.ErrSlow
+		return eventstore.PeekResult{}, connbudget.ErrSlow
 	}
 	return s.fake.Peek(ctx, p)
 }

@@ -12,10 +12,11 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/presence"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 
@@ -25,14 +26,14 @@ type database struct {
 	reports, polled sync.Map // the time of each
 }
 
-func (d *database) SaveProcess(_ context.Context, p storage.Process) error {
+func (d *database) SaveProcess(_ context.Context, p eventstore.Process) error {
 	d.reports.Store(p, time.Now())
 	return nil
 }
 
-func (d *database) ListProcesses(context.Context) (all []storage.Process, _ error) {
+func (d *database) ListProcesses(context.Context) (all []eventstore.Process, _ error) {
 	for key, saved := range d.reports.Range {
-		p := key.(storage.Process)
+		p := key.(eventstore.Process)
 		p.Age = time.Since(saved.(time.Time))
 		all = append(all, p)
 	}
@@ -131,7 +132,7 @@ func (d *deployment) start(list string, consumers ...string) release {
 // expect delivers an event for the consumer mail as a webhook receiver does.
 func (d *deployment) expect(r release, store string, accepted bool) {
 	d.Helper()
-	m := &outbox.Message{Type: "mail", Headers: map[string]string{storage.HeaderStore: store}}
+	m := &outbox.Message{Type: "mail", Headers: map[string]string{eventstore.HeaderStore: store}}
 	err := r.roster.Check(d.Context(), m)
 	if err == nil {
 		_, err = r.router.Handle(r.roster.Guard(d.Context(), m), m)
@@ -174,7 +175,7 @@ func TestOldReplicaLearnsOfANewConsumerWithoutTraffic(t *testing.T) {
 		old := d.start("a x", "stock")
 		time.Sleep(5 * time.Second)
 		d.start("0 x", "stock", "mail")
-		m := &outbox.Message{Type: "mail", Headers: map[string]string{storage.HeaderStore: "0"}}
+		m := &outbox.Message{Type: "mail", Headers: map[string]string{eventstore.HeaderStore: "0"}}
 		if _, err := old.router.Handle(old.roster.Guard(t.Context(), m), m); err == nil {
 			t.Error("ignored an event of a store that only the new release lists")
 		}
@@ -205,7 +206,7 @@ func TestNewReplicaIsReadyOnlyOnceOldOnesRefuseItsEvents(t *testing.T) {
 		old := d.start("a down x", "stock")
 		<-old.ready
 		next := d.start("0 down x", "stock", "mail")
-		m := &outbox.Message{Type: "mail", Headers: map[string]string{storage.HeaderStore: "x"}}
+		m := &outbox.Message{Type: "mail", Headers: map[string]string{eventstore.HeaderStore: "x"}}
 		for { // which keeps the old replica's view recent
 			select {
 			case <-next.ready:

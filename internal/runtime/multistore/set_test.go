@@ -14,15 +14,15 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 
 type operated interface {
-	storage.Store
 	storage.Operator
 }
 
@@ -31,26 +31,28 @@ type operated interface {
 type fake struct {
 	operated
 	name         string
-	bell         storage.Doorbell
+	bell         eventstore.Doorbell
 	busy, broken atomic.Bool
 	polls        atomic.Int64
 }
 
-func (f *fake) Doorbell() *storage.Doorbell { return &f.bell }
+func (f *fake) Doorbell() *eventstore.Doorbell { return &f.bell }
 
-func (f *fake) Inspect(context.Context, storage.InspectParams) (storage.InspectResult, error) {
-	return storage.InspectResult{}, nil
+func (f *fake) Inspect(
+	context.Context, eventstore.InspectParams,
+) (eventstore.InspectResult, error) {
+	return eventstore.InspectResult{}, nil
 }
 
-func (f *fake) Identify(context.Context, storage.IdentifyParams) (storage.Identity, error) {
-	return storage.Identity{Name: f.name}, nil
+func (f *fake) Identify(context.Context, eventstore.IdentifyParams) (eventstore.Identity, error) {
+	return eventstore.Identity{Name: f.name}, nil
 }
 
-func (f *fake) Peek(context.Context, storage.PeekParams) (storage.PeekResult, error) {
+func (f *fake) Peek(context.Context, eventstore.PeekParams) (eventstore.PeekResult, error) {
 	if f.broken.Load() {
-		return storage.PeekResult{}, errors.New("connection refused")
+		return eventstore.PeekResult{}, errors.New("connection refused")
 	}
-	return storage.PeekResult{Name: f.name, Jobs: f.busy.Load(), Polls: f.polls.Load()}, nil
+	return eventstore.PeekResult{Name: f.name, Jobs: f.busy.Load(), Polls: f.polls.Load()}, nil
 }
 
 func fakeOf(st *Store) *fake { return st.Handle.Store.(*fake) }

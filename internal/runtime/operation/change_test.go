@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -15,7 +17,7 @@ import (
 // The console compares revisions, so that a confirmed discard cannot remove a newer correction.
 func TestCorrectionChangesTheRevisionOfItsDeadLetter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := outboxtest.NewMemStore(1)
+		store := memstore.New(1)
 		relay, err := outbox.NewRelay(store, &outboxtest.FaultyPublisher{
 			Decide: func(*outbox.Message) outboxtest.Fault { return outboxtest.RefuseForGood },
 		}, outbox.Config{Logger: slog.New(slog.DiscardHandler)})
@@ -31,7 +33,7 @@ func TestCorrectionChangesTheRevisionOfItsDeadLetter(t *testing.T) {
 			commitErr := tx.Commit()
 			_, runErr := relay.RunOnce(t.Context())
 			rows, selectErr := operation.Changes["dead discard"].Select(
-				t.Context(), store, operation.Selection{})
+				t.Context(), parts.Of(store), operation.Selection{})
 			if err := errors.Join(err, commitErr, runErr, selectErr); err != nil {
 				t.Fatal(err)
 			}

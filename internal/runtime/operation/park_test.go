@@ -9,17 +9,19 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
-type inboxOperator = inboxstore.Operator
+type inboxOperator = consumerstore.Operator
 
 // parkingStore calls its functions in place of statements, and records one key's reservation.
 type parkingStore struct {
-	storage.Operator
+	eventstore.Operator
 	inboxOperator
 	inbox *reservation
 	list  func(context.Context) error
@@ -36,12 +38,12 @@ type reservation struct {
 	holdsErr error
 }
 
-func (r *reservation) Commands() inboxstore.Commands {
+func (r *reservation) Commands() *inbox.Commands {
 	return reserving{r.Inbox.Commands(), r}
 }
 
 type reserving struct {
-	inboxstore.Commands
+	*inbox.Commands
 	r *reservation
 }
 
@@ -71,8 +73,8 @@ func (s *parkingStore) DeclaredHandlers() binding.Set {
 }
 
 func (s *parkingStore) RecordAction(
-	context.Context, storage.RecordActionParams,
-) (r storage.RecordActionResult, _ error) {
+	context.Context, eventstore.RecordActionParams,
+) (r eventstore.RecordActionResult, _ error) {
 	return r, nil
 }
 
@@ -86,12 +88,12 @@ func (s *parkingStore) ListDeadMessages(
 }
 
 func (s *parkingStore) ParkWaitingMessages(
-	ctx context.Context, p inboxstore.WaitingMessagesParams,
-) (r inboxstore.WaitingMessagesResult, _ error) {
+	ctx context.Context, p consumerstore.WaitingMessagesParams,
+) (r consumerstore.WaitingMessagesResult, _ error) {
 	if err := s.park(ctx, p.Numbers); err != nil {
 		return r, err
 	}
-	return inboxstore.WaitingMessagesResult{Changed: len(p.Numbers)}, nil
+	return consumerstore.WaitingMessagesResult{Changed: len(p.Numbers)}, nil
 }
 
 // parkKey parks a key with n messages, and checks the result and whether the key is still reserved.
@@ -102,9 +104,9 @@ func (s *parkingStore) parkKey(ctx context.Context, t *testing.T, n int, want st
 		rows[n].Seq, rows[n].key.key = int64(n+1), "k"
 	}
 	s.inbox = &reservation{holdsErr: s.holdsErr}
-	next, keys := Changes["inbox park"].Step(s,
+	next, keys := Changes["inbox park"].Step(parts.Of(s),
 		func(context.Context) ([]Row, error) { return rows, nil })
-	entry := Entry{Store: s}
+	entry := Entry{Store: parts.Of(s)}
 	err := entry.Run(ctx, next, keys, 0, func() {})
 	if got := fmt.Sprintf("%d, %v, reserved: %t", entry.Events, err, s.inbox.holds()); got != want {
 		t.Errorf("got %s, want %s", got, want)

@@ -5,8 +5,9 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // batchesOf returns the batches in which a change with a limit of two visits rows of these events.
@@ -17,7 +18,7 @@ func batchesOf(t *testing.T, lastFirst bool, events ...byte) string {
 		rows = append(rows, Row{Position: at, lastFirst: lastFirst})
 	}
 	var batches [][]int64
-	c := Change{Apply: func(_ context.Context, _ storage.Operator, batch []Row) (int, error) {
+	c := Change{Apply: func(_ context.Context, _ *parts.Store, batch []Row) (int, error) {
 		batches = append(batches, column(batch, number))
 		return len(batch), nil
 	}}

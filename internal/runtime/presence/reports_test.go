@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 func TestOnlyRecentRowsWithANameAreReports(t *testing.T) {
@@ -15,9 +15,9 @@ func TestOnlyRecentRowsWithANameAreReports(t *testing.T) {
 	}
 	const report = `{"name":"host/1","roles":["relay"]}`
 	for _, text := range []string{report, roster.row.Report, "{}", "{"} {
-		store.Store(storage.Process{Report: text}, time.Now().Add(time.Minute))
+		store.Store(eventstore.Process{Report: text}, time.Now().Add(time.Minute))
 	}
-	store.Store(storage.Process{Report: `{"name":"gone"}`}, time.Now().Add(-2*Keep))
+	store.Store(eventstore.Process{Report: `{"name":"gone"}`}, time.Now().Add(-2*Keep))
 	got, err := Reports(t.Context(), store)
 	if err != nil || len(got) != 1 || got[0].Report != report || got[0].Age < 0 {
 		t.Errorf("got %+v, %v", got, err)

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -19,7 +19,7 @@ type reports struct {
 	down atomic.Bool
 }
 
-func (r *reports) SaveProcess(_ context.Context, p storage.Process) error {
+func (r *reports) SaveProcess(_ context.Context, p eventstore.Process) error {
 	if r.down.Load() {
 		return errors.New("connection refused")
 	}
@@ -27,12 +27,12 @@ func (r *reports) SaveProcess(_ context.Context, p storage.Process) error {
 	return nil
 }
 
-func (r *reports) ListProcesses(context.Context) (all []storage.Process, _ error) {
+func (r *reports) ListProcesses(context.Context) (all []eventstore.Process, _ error) {
 	if r.down.Load() {
 		return nil, errors.New("connection refused")
 	}
 	for key, saved := range r.Range {
-		p := key.(storage.Process)
+		p := key.(eventstore.Process)
 		p.Age = time.Since(saved.(time.Time))
 		all = append(all, p)
 	}

@@ -9,21 +9,25 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // backedUp is a store whose writes hang. If it is down, so do its reads.
 type backedUp struct {
-	storage.Operator
+	*storetest.Store
 	isDown bool
 }
 
-func (backedUp) SaveProcess(ctx context.Context, _ storage.Process) error {
+func (s backedUp) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (backedUp) SaveProcess(ctx context.Context, _ eventstore.Process) error {
 	<-ctx.Done()
 	return ctx.Err()
 }
 
-func (s backedUp) ListProcesses(ctx context.Context) ([]storage.Process, error) {
+func (s backedUp) ListProcesses(ctx context.Context) ([]eventstore.Process, error) {
 	if s.isDown {
 		<-ctx.Done()
 	}
@@ -46,7 +50,7 @@ type pausing struct {
 	once sync.Once
 }
 
-func (s *pausing) SaveProcess(ctx context.Context, _ storage.Process) error {
+func (s *pausing) SaveProcess(ctx context.Context, _ eventstore.Process) error {
 	s.once.Do(func() { <-ctx.Done() })
 	return ctx.Err()
 }

@@ -9,27 +9,32 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/internal/runtime/presence"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 type reports struct {
-	storage.Operator
+	*storetest.Store
 	saved map[uuid.UUID]time.Time
 	texts map[uuid.UUID]string
 }
 
-func (r reports) SaveProcess(_ context.Context, p storage.Process) error {
+func (r reports) Parts() storage.Parts { return r.ReplacedBy(r) }
+
+func (r reports) SaveProcess(_ context.Context, p eventstore.Process) error {
 	if r.saved[p.ID], r.texts[p.ID] = time.Now(), p.Report; p.Report == "" {
 		delete(r.texts, p.ID)
 	}
 	return nil
 }
 
-func (r reports) ListProcesses(context.Context) (all []storage.Process, _ error) {
+func (r reports) ListProcesses(context.Context) (all []eventstore.Process, _ error) {
 	for id, text := range r.texts {
-		all = append(all, storage.Process{ID: id, Report: text, Age: time.Since(r.saved[id])})
+		all = append(all, eventstore.Process{ID: id, Report: text, Age: time.Since(r.saved[id])})
 	}
 	return all, nil
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/sql"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/tables"
 )
 
@@ -31,12 +31,12 @@ func databaseOf(t testing.TB, dir string) catalogue.Database {
 // Of returns the SQL that sqlc reads for each query of the catalogue in dir, by name.
 func Of(t testing.TB, dir string) map[string]string {
 	t.Helper()
-	queries, err := sql.Queries(databaseOf(t, dir))
+	all, err := sql.Queries(databaseOf(t, dir))
 	if err != nil {
 		t.Fatal(err)
 	}
 	texts := map[string]string{}
-	for _, q := range queries {
+	for _, q := range all {
 		texts[q.Name] = q.Text
 	}
 	return texts
@@ -44,7 +44,7 @@ func Of(t testing.TB, dir string) map[string]string {
 
 // Postgres returns the runtime's statements for the PostgreSQL catalogue in dir. They cannot run
 // the queries of the catalogue's own queries.sql.
-func Postgres(t testing.TB, dir string) *outboxdb.Statements {
+func Postgres(t testing.TB, dir string) *queries.Statements {
 	t.Helper()
 	db := databaseOf(t, dir)
 	var features tables.Features
@@ -53,14 +53,14 @@ func Postgres(t testing.TB, dir string) *outboxdb.Statements {
 			features |= 1 << bit
 		}
 	}
-	return outboxdb.NewStatements(sql.NamesOf(db), features, outboxdb.Own{})
+	return queries.NewStatements(sql.NamesOf(db), features, queries.Own{})
 }
 
 // Method returns the function that sqlc generated for a query. It looks in each of the given
 // values of sqlc's type Queries, in order.
-func Method(t testing.TB, name string, queries ...any) reflect.Value {
+func Method(t testing.TB, name string, all ...any) reflect.Value {
 	t.Helper()
-	for _, q := range queries {
+	for _, q := range all {
 		if method := reflect.ValueOf(q).MethodByName(name); method.IsValid() {
 			return method
 		}

@@ -9,13 +9,15 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // KeyDatabase is a migrated, empty database without a table prefix, for [TestIdempotency].
 type KeyDatabase[Tx any] struct {
 	// NewStore returns a store with its own pool of 3 to 8 connections, as another process has.
-	NewStore func() idempotency.Store[Tx]
+	NewStore func() storage.Store
 	DB       *sql.DB
 	Exec     func(ctx context.Context, tx Tx, statement string) error
 	// SingleWriter says that transactions which write run one at a time.
@@ -71,7 +73,7 @@ var (
 type keySuite[Tx any] struct {
 	*testing.T
 	KeyDatabase[Tx]
-	store, other idempotency.Store[Tx]
+	store, other storage.Store
 	endpoint     idempotency.Endpoint
 	request      idempotency.Request
 }
@@ -88,7 +90,7 @@ func (s *keySuite[Tx]) write(ctx context.Context, tx Tx) error {
 
 // do sends a request whose handler writes a row, calls then, and returns a random response.
 func (s *keySuite[Tx]) do(
-	store idempotency.Store[Tx], r idempotency.Request, then func(context.Context, Tx) error,
+	store storage.Store, r idempotency.Request, then func(context.Context, Tx) error,
 ) (idempotency.Result, error) {
 	return idempotency.Do(s.Context(), store, &s.endpoint, r,
 		func(ctx context.Context, tx Tx) ([]byte, error) {
@@ -101,7 +103,7 @@ func (s *keySuite[Tx]) do(
 }
 
 // expect sends the suite's request, and returns the response.
-func (s *keySuite[Tx]) expect(store idempotency.Store[Tx], replayed bool, want error) string {
+func (s *keySuite[Tx]) expect(store storage.Store, replayed bool, want error) string {
 	s.Helper()
 	got, err := s.do(store, s.request, nil)
 	if !errors.Is(err, want) || got.Replayed != replayed {
@@ -130,10 +132,10 @@ func (s *keySuite[Tx]) hold(r idempotency.Request) (finish func(error) error) {
 }
 
 // concurrently calls f n times, alternating between the two stores.
-func (s *keySuite[Tx]) concurrently(n int, f func(idempotency.Store[Tx])) (wait func()) {
+func (s *keySuite[Tx]) concurrently(n int, f func(storage.Store)) (wait func()) {
 	var wg sync.WaitGroup
 	for i := range n {
-		wg.Go(func() { f([]idempotency.Store[Tx]{s.store, s.other}[i%2]) })
+		wg.Go(func() { f([]storage.Store{s.store, s.other}[i%2]) })
 	}
 	return wg.Wait
 }

@@ -6,12 +6,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-func (s *keySuite[Tx]) sendDuplicate(store idempotency.Store[Tx]) {
+func (s *keySuite[Tx]) sendDuplicate(store storage.Store) {
 	if _, err := s.do(store, s.request, nil); err != nil {
 		s.is(err, idempotency.ErrInFlight)
 	}
@@ -22,7 +25,7 @@ func (s *keySuite[Tx]) testConcurrent() {
 	s.rows(1, 1)
 	s.execute("DELETE FROM key_effect") // a replay does not depend on business rows
 	want := s.expect(s.store, true, nil)
-	s.concurrently(100, func(store idempotency.Store[Tx]) {
+	s.concurrently(100, func(store storage.Store) {
 		if got := s.expect(store, true, nil); got != want {
 			s.Errorf("got response %q, want %q", got, want)
 		}
@@ -48,11 +51,11 @@ func (s *keySuite[Tx]) testWait() {
 	s.endpoint.Wait = 20 * time.Millisecond
 	s.expect(s.store, false, idempotency.ErrInFlight)
 	s.endpoint.Wait = time.Minute
-	wait := s.concurrently(30, func(store idempotency.Store[Tx]) {
+	wait := s.concurrently(30, func(store storage.Store) {
 		_, err := s.do(store, s.request, nil)
 		s.is(err, nil)
 	})
-	_, err := s.store.ReadKey(s.Context(), []byte{1}) // the waiters hold no connections
+	_, err := parts.Of(s.store).Keys.ReadKey(s.Context(), []byte{1}) // the waiters hold no connections
 	s.is(err, nil)
 	s.is(finish(errCardBusy), errCardBusy)
 	wait()
@@ -170,14 +173,16 @@ func (s *keySuite[Tx]) testFullPool() {
 }
 
 // unswept is a store that leaves expired keys alone.
-type unswept[Tx any] struct{ idempotency.Store[Tx] }
+type unswept struct{ *storetest.Store }
 
-func (unswept[Tx]) SweepKeys(context.Context, int) (int, error) { return 0, nil }
+func (s unswept) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (unswept) SweepKeys(context.Context, int) (int, error) { return 0, nil }
 
 func (s *keySuite[Tx]) addExpired(key string) {
 	e := s.endpoint
 	e.TTL = -time.Hour
-	_, err := idempotency.Do(s.Context(), unswept[Tx]{s.store}, &e,
+	_, err := idempotency.Do(s.Context(), unswept{storetest.Of(s.store)}, &e,
 		idempotency.Request{Scope: s.request.Scope, Key: key},
 		func(context.Context, Tx) ([]byte, error) { return nil, nil })
 	s.is(err, nil)
@@ -203,10 +208,10 @@ func (s *keySuite[Tx]) testSweep() {
 	for range 3 {
 		s.addExpired(newKeyRequest().Key)
 	}
-	_, err := s.store.SweepKeys(s.Context(), 2)
+	_, err := parts.Of(s.store).Keys.SweepKeys(s.Context(), 2)
 	s.is(err, nil)
 	s.rows(1, 2)
-	_, err = s.store.(storage.Store).Maintain(s.Context(), storage.MaintainParams{})
+	_, err = parts.Of(s.store.(storage.Store)).Maintain(s.Context(), eventstore.MaintainParams{})
 	s.is(err, nil)
 	s.rows(1, 1)
 	s.expect(s.store, true, nil)
@@ -230,21 +235,23 @@ func (s *keySuite[Tx]) testDump() {
 }
 
 // unlocked is a store whose claims miss a concurrent request.
-type unlocked[Tx any] struct {
-	idempotency.Store[Tx]
+type unlocked struct {
+	*storetest.Store
 }
 
-func (u unlocked[Tx]) ClaimKey(ctx context.Context, p keystore.ClaimParams[Tx]) error {
+func (u unlocked) Parts() storage.Parts { return u.ReplacedBy(u) }
+
+func (u unlocked) ClaimKey(ctx context.Context, p keystore.ClaimParams) error {
 	id, run := p.ID, p.Run
 	p.ID = make([]byte, len(id)) // lock and read another key, then insert this one
 	p.Placeholder = nil
-	p.Run = func(c keystore.Claim[Tx]) error { copy(p.ID, id); return run(c) }
+	p.Run = func(c keystore.Claim) error { copy(p.ID, id); return run(c) }
 	return u.Store.ClaimKey(ctx, p)
 }
 
 func (s *keySuite[Tx]) testLostLock() {
 	want := s.expect(s.store, false, nil)
-	if got := s.expect(unlocked[Tx]{s.other}, true, nil); got != want {
+	if got := s.expect(unlocked{storetest.Of(s.other)}, true, nil); got != want {
 		s.Errorf("got response %q, want %q", got, want)
 	}
 	s.rows(1, 1)

@@ -11,7 +11,9 @@ import (
 	"strings"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func oneAccount(*http.Request) string { return "account-ann" }
@@ -109,7 +111,7 @@ type (
 	}
 )
 
-func echoHandler[T, Tx any](s *keySuite[Tx], store idempotency.Store[Tx]) http.Handler {
+func echoHandler[T, Tx any](s *keySuite[Tx], store storage.Store) http.Handler {
 	return idempotency.Handler(store, &s.endpoint, oneAccount,
 		func(ctx context.Context, tx Tx, in T) (T, error) { return in, s.write(ctx, tx) },
 		unlogged)

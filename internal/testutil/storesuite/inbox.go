@@ -13,12 +13,15 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -96,7 +99,7 @@ func (c *consuming[Tx]) inTx(f func(ctx context.Context, tx Tx) error) error {
 
 // claim claims an event in a transaction of its own, which ends with result, and expects an answer.
 func (c *consuming[Tx]) claim(
-	consumer string, event outbox.ID, want inboxstore.Claim, result error,
+	consumer string, event outbox.ID, want consumerstore.Claim, result error,
 ) {
 	c.Helper()
 	err := c.inTx(func(ctx context.Context, tx Tx) error {
@@ -109,11 +112,11 @@ func (c *consuming[Tx]) claim(
 }
 
 func (c *consuming[Tx]) claimIn(
-	ctx context.Context, tx Tx, consumer string, event outbox.ID, want inboxstore.Claim,
+	ctx context.Context, tx Tx, consumer string, event outbox.ID, want consumerstore.Claim,
 ) {
 	c.Helper()
-	got, err := c.InboxHarness.Store.Claim(ctx, tx,
-		inboxstore.ClaimParams{Consumer: consumer, Event: event})
+	got, err := parts.Of(c.InboxHarness.Store).Inbox.Claim(ctx, tx,
+		consumerstore.ClaimParams{Consumer: consumer, Event: event})
 	if err != nil || got.Claim != want {
 		c.Errorf("claim: got %q, %v, want %q", got.Claim, err, want)
 	}
@@ -124,49 +127,49 @@ func (c *consuming[Tx]) claimIn(
 func (c *consuming[Tx]) awaitRelease(event outbox.ID) {
 	c.Helper()
 	eventually.True(c, "the claim is released", func() bool {
-		var r inboxstore.ClaimResult
+		var r consumerstore.ClaimResult
 		err := c.inTx(func(ctx context.Context, tx Tx) (err error) {
-			r, err = c.InboxHarness.Store.Claim(ctx, tx,
-				inboxstore.ClaimParams{Consumer: consumer, Event: event})
+			r, err = parts.Of(c.InboxHarness.Store).Inbox.Claim(ctx, tx,
+				consumerstore.ClaimParams{Consumer: consumer, Event: event})
 			return cmp.Or(err, errRollback)
 		})
 		if !errors.Is(err, errRollback) {
 			c.Fatalf("claim: %v", err)
 		}
-		return r.Claim != inboxstore.ClaimInFlight
+		return r.Claim != consumerstore.ClaimInFlight
 	})
 }
 
 func (c *consuming[Tx]) testFreshOnce() {
 	a, b := uuid.New(), uuid.New()
-	c.claim(consumer, a, inboxstore.ClaimFresh, nil)
-	c.claim(consumer, a, inboxstore.ClaimDuplicate, nil)
-	c.claim(consumer, b, inboxstore.ClaimFresh, nil)
-	c.claim(consumer, a, inboxstore.ClaimDuplicate, errRollback)
-	c.claim(consumer, a, inboxstore.ClaimDuplicate, nil)
+	c.claim(consumer, a, consumerstore.ClaimFresh, nil)
+	c.claim(consumer, a, consumerstore.ClaimDuplicate, nil)
+	c.claim(consumer, b, consumerstore.ClaimFresh, nil)
+	c.claim(consumer, a, consumerstore.ClaimDuplicate, errRollback)
+	c.claim(consumer, a, consumerstore.ClaimDuplicate, nil)
 }
 
 func (c *consuming[Tx]) testInFlight() {
 	for _, result := range []error{nil, errRollback} {
 		event := uuid.New()
 		err := c.inTx(func(ctx context.Context, tx Tx) error {
-			c.claimIn(ctx, tx, consumer, event, inboxstore.ClaimFresh)
+			c.claimIn(ctx, tx, consumer, event, consumerstore.ClaimFresh)
 			var others sync.WaitGroup
 			// None of these waits for this transaction. One that did would fail at its deadline.
 			for range 10 {
-				others.Go(func() { c.claim(consumer, event, inboxstore.ClaimInFlight, nil) })
+				others.Go(func() { c.claim(consumer, event, consumerstore.ClaimInFlight, nil) })
 			}
-			others.Go(func() { c.claim("another", event, inboxstore.ClaimFresh, nil) })
-			others.Go(func() { c.claim(consumer, uuid.New(), inboxstore.ClaimFresh, nil) })
+			others.Go(func() { c.claim("another", event, consumerstore.ClaimFresh, nil) })
+			others.Go(func() { c.claim(consumer, uuid.New(), consumerstore.ClaimFresh, nil) })
 			others.Wait()
 			return result
 		})
 		if !errors.Is(err, result) {
 			c.Fatalf("InTx returned %v, want %v", err, result)
 		}
-		want := inboxstore.ClaimDuplicate
+		want := consumerstore.ClaimDuplicate
 		if result != nil {
-			want = inboxstore.ClaimFresh
+			want = consumerstore.ClaimFresh
 		}
 		c.claim(consumer, event, want, nil)
 	}
@@ -174,15 +177,15 @@ func (c *consuming[Tx]) testInFlight() {
 
 func (c *consuming[Tx]) testClaimRolledBack() {
 	event := uuid.New()
-	c.claim(consumer, event, inboxstore.ClaimFresh, errRollback)
-	c.claim(consumer, event, inboxstore.ClaimFresh, nil)
-	c.claim(consumer, event, inboxstore.ClaimDuplicate, nil)
+	c.claim(consumer, event, consumerstore.ClaimFresh, errRollback)
+	c.claim(consumer, event, consumerstore.ClaimFresh, nil)
+	c.claim(consumer, event, consumerstore.ClaimDuplicate, nil)
 }
 
 func (c *consuming[Tx]) testCommitFails() {
 	event := uuid.New()
 	err := c.inTx(func(ctx context.Context, tx Tx) error {
-		c.claimIn(ctx, tx, consumer, event, inboxstore.ClaimFresh)
+		c.claimIn(ctx, tx, consumer, event, consumerstore.ClaimFresh)
 		if _, err := c.Enqueue(ctx, tx, outboxtest.Event{Entity: "a"}); err != nil {
 			c.Errorf("enqueue: %v", err)
 		}
@@ -194,7 +197,7 @@ func (c *consuming[Tx]) testCommitFails() {
 	}
 	c.equal("events", len(c.all()), 0)
 	c.awaitRelease(event)
-	c.claim(consumer, event, inboxstore.ClaimFresh, nil)
+	c.claim(consumer, event, consumerstore.ClaimFresh, nil)
 }
 
 func (c *consuming[Tx]) testPanicRollsBack() {
@@ -206,30 +209,30 @@ func (c *consuming[Tx]) testPanicRollsBack() {
 			}
 		}()
 		_ = c.inTx(func(ctx context.Context, tx Tx) error {
-			c.claimIn(ctx, tx, consumer, event, inboxstore.ClaimFresh)
+			c.claimIn(ctx, tx, consumer, event, consumerstore.ClaimFresh)
 			panic("outboxtest: panic")
 		})
 	}()
 	c.awaitRelease(event)
-	c.claim(consumer, event, inboxstore.ClaimFresh, nil)
+	c.claim(consumer, event, consumerstore.ClaimFresh, nil)
 }
 
 func (c *consuming[Tx]) testTwoConsumers() {
 	event := uuid.New()
 	for _, name := range []string{consumer, "another"} {
-		c.claim(name, event, inboxstore.ClaimFresh, nil)
-		c.claim(name, event, inboxstore.ClaimDuplicate, nil)
+		c.claim(name, event, consumerstore.ClaimFresh, nil)
+		c.claim(name, event, consumerstore.ClaimDuplicate, nil)
 	}
 }
 
 func (c *consuming[Tx]) testTransactionStaysUsable() {
 	handled, held := uuid.New(), uuid.New()
-	c.claim(consumer, handled, inboxstore.ClaimFresh, nil)
+	c.claim(consumer, handled, consumerstore.ClaimFresh, nil)
 	c.must(c.inTx(func(ctx context.Context, tx Tx) error {
-		c.claimIn(ctx, tx, consumer, held, inboxstore.ClaimFresh)
+		c.claimIn(ctx, tx, consumer, held, consumerstore.ClaimFresh)
 		return c.inTx(func(ctx context.Context, tx Tx) error {
-			c.claimIn(ctx, tx, consumer, handled, inboxstore.ClaimDuplicate)
-			c.claimIn(ctx, tx, consumer, held, inboxstore.ClaimInFlight)
+			c.claimIn(ctx, tx, consumer, handled, consumerstore.ClaimDuplicate)
+			c.claimIn(ctx, tx, consumer, held, consumerstore.ClaimInFlight)
 			_, err := c.Enqueue(ctx, tx, outboxtest.Event{Entity: "a"})
 			return err
 		})
@@ -250,24 +253,26 @@ func (c *consuming[Tx]) testRedispatch() {
 		return nil
 	}))
 	relay, owned := c.join(time.Minute)
-	var retries []storage.Retry
+	var retries []eventstore.Retry
 	for _, m := range c.all() {
-		switch number(&m.Message) {
+		switch storedNumber(m.Message) {
 		case 0: // never tried
 		case 1: // tried, and due
 			retries = append(retries,
-				storage.Retry{Position: m.Position, Attempts: 1, Error: "now"})
+				eventstore.Retry{Position: m.Position, Attempts: 1, Error: "now"})
 		default:
 			retries = append(retries,
-				storage.Retry{Position: m.Position, Attempts: 2, Delay: time.Hour, Error: "later"})
+				eventstore.Retry{
+					Position: m.Position, Attempts: 2, Delay: time.Hour, Error: "later",
+				})
 		}
 	}
-	c.settle(storage.SettleParams{Relay: relay, Owned: owned, Retries: retries})
+	c.settle(eventstore.SettleParams{Relay: relay, Owned: owned, Retries: retries})
 	redispatch := func(want int, result error) {
 		c.Helper()
 		err := c.inTx(func(ctx context.Context, tx Tx) error {
-			r, err := c.InboxHarness.Store.Redispatch(ctx, tx,
-				inboxstore.RedispatchParams{Causation: cause})
+			r, err := parts.Of(c.InboxHarness.Store).Inbox.Redispatch(ctx, tx,
+				consumerstore.RedispatchParams{Causation: cause})
 			if err != nil || r.Due != want {
 				c.Errorf("redispatch: got %d, %v, want %d", r.Due, err, want)
 			}
@@ -281,7 +286,7 @@ func (c *consuming[Tx]) testRedispatch() {
 		c.Helper()
 		got := map[int64]string{}
 		for _, m := range c.all() {
-			got[number(&m.Message)] = fmt.Sprint(m.Attempts, m.NotDue)
+			got[storedNumber(m.Message)] = fmt.Sprint(m.Attempts, m.NotDue)
 		}
 		c.equal("attempts and waiting, by event", got, want)
 	}

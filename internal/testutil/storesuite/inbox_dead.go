@@ -14,10 +14,12 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -125,7 +127,7 @@ func (c *consuming[Tx]) dead(p inboxstore.ListDeadMessagesParams) []inboxstore.D
 	if p.Limit == 0 {
 		p.Limit, p.Payloads = 1000, true
 	}
-	r, err := c.InboxHarness.Store.ListDeadMessages(c.Context(), p)
+	r, err := parts.Of(c.InboxHarness.Store).Inbox.ListDeadMessages(c.Context(), p)
 	c.must(err)
 	return r.Messages
 }
@@ -144,7 +146,7 @@ var errNoStock = errors.New("no stock")
 
 func (c *consuming[Tx]) testParked() {
 	m := thing("k")
-	m.Headers = map[string]string{"tenant": "größe", storage.HeaderTraceparent: "00-x"}
+	m.Headers = map[string]string{"tenant": "größe", eventstore.HeaderTraceparent: "00-x"}
 	m.CausationID = uuid.New()
 	i := c.inbox(inbox.Config{MaxAttempts: 3}, failing[Tx](errNoStock))
 	began := time.Now().Add(-time.Minute) // clocks differ
@@ -202,7 +204,7 @@ func (c *consuming[Tx]) testUnknownPolicies() {
 		err    error
 		dead   int
 	}{
-		{inboxstore.PolicyDefault, inbox.OutcomeFailed, inbox.ErrUnknownVersion, 0},
+		{inbox.PolicyDefault, inbox.OutcomeFailed, inbox.ErrUnknownVersion, 0},
 		{inbox.PolicyWait, inbox.OutcomeFailed, inbox.ErrUnknownVersion, 0},
 		{inbox.PolicyIgnore, inbox.OutcomeIgnored, nil, 0},
 		{inbox.PolicyPark, inbox.OutcomeParked, nil, 1},
@@ -259,7 +261,7 @@ func (c *consuming[Tx]) park(messages ...*outbox.Message) {
 
 func (c *consuming[Tx]) replayMessages(consumer string, messages ...*outbox.Message) (n int) {
 	c.Helper()
-	r, err := c.InboxHarness.Store.ReplayDeadMessages(c.Context(),
+	r, err := parts.Of(c.InboxHarness.Store).Inbox.ReplayDeadMessages(c.Context(),
 		inboxstore.ReplayDeadMessagesParams{Consumer: consumer, IDs: ids(messages)})
 	c.must(err)
 	return r.Replaying
@@ -379,7 +381,7 @@ func (c *consuming[Tx]) testDiscard() {
 		failing[Tx](errNoStock))
 	c.expectOutcome(i, blocked, inbox.OutcomeFailed, inbox.ErrBlocked)
 	c.park(parked, left)
-	r, err := c.InboxHarness.Store.DiscardDeadMessages(c.Context(),
+	r, err := parts.Of(c.InboxHarness.Store).Inbox.DiscardDeadMessages(c.Context(),
 		inboxstore.DiscardDeadMessagesParams{
 			Consumer: consumer, IDs: ids([]*outbox.Message{blocked, parked, thing("k")}),
 		})
@@ -435,13 +437,13 @@ func (c *consuming[Tx]) testForget() {
 	var all []outbox.ID
 	for range events {
 		all = append(all, uuid.New())
-		c.claim(consumer, all[len(all)-1], inboxstore.ClaimFresh, nil)
+		c.claim(consumer, all[len(all)-1], consumerstore.ClaimFresh, nil)
 	}
-	c.claim("another", all[0], inboxstore.ClaimFresh, nil)
+	c.claim("another", all[0], consumerstore.ClaimFresh, nil)
 	pass := func(retention time.Duration) (forgotten, chunks int) {
-		p := inboxstore.ForgetParams{Consumer: consumer, Retention: retention, Limit: 3}
+		p := consumerstore.ForgetParams{Consumer: consumer, Retention: retention, Limit: 3}
 		for {
-			r, err := c.InboxHarness.Store.Forget(c.Context(), p)
+			r, err := parts.Of(c.InboxHarness.Store).Inbox.Forget(c.Context(), p)
 			c.must(err)
 			forgotten, chunks = forgotten+r.Forgotten, chunks+1
 			if p.After = r.Next; p.After == (outbox.ID{}) {
@@ -460,7 +462,7 @@ func (c *consuming[Tx]) testForget() {
 		return forgotten == events
 	})
 	for _, id := range all {
-		c.claim(consumer, id, inboxstore.ClaimFresh, nil)
+		c.claim(consumer, id, consumerstore.ClaimFresh, nil)
 	}
-	c.claim("another", all[0], inboxstore.ClaimDuplicate, nil)
+	c.claim("another", all[0], consumerstore.ClaimDuplicate, nil)
 }

@@ -7,11 +7,13 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // parkAll has two consumers give up on seven messages and one.
@@ -82,13 +84,13 @@ func (c *consuming[Tx]) testDeadFilters() {
 	} {
 		name := fmt.Sprintf("messages of %q", one.filter)
 		c.equal(name, len(c.dead(inboxstore.ListDeadMessagesParams{Filter: one.filter})), one.want)
-		counted, blocking := c.countDead(inboxstore.CountDeadMessagesParams{Filter: one.filter})
+		counted, blocking := c.countDead(consumerstore.CountDeadMessagesParams{Filter: one.filter})
 		c.equal(name+", counted", counted, one.want)
 		if one.want == 8 {
 			c.equal(name+", blocking", blocking, 1)
 		}
 	}
-	counted, _ := c.countDead(inboxstore.CountDeadMessagesParams{Limit: 3})
+	counted, _ := c.countDead(consumerstore.CountDeadMessagesParams{Limit: 3})
 	c.equal("counted up to a limit", counted, 3)
 
 	// A consumer's own lookups have another query. The last id is another consumer's.
@@ -104,9 +106,11 @@ func (c *consuming[Tx]) testDeadFilters() {
 	}
 }
 
-func (c *consuming[Tx]) countDead(p inboxstore.CountDeadMessagesParams) (messages, blocking int) {
+func (c *consuming[Tx]) countDead(
+	p consumerstore.CountDeadMessagesParams,
+) (messages, blocking int) {
 	c.Helper()
-	r, err := c.InboxHarness.Store.CountDeadMessages(c.Context(), p)
+	r, err := parts.Of(c.InboxHarness.Store).Inbox.CountDeadMessages(c.Context(), p)
 	c.must(err)
 	for _, count := range r.Counts {
 		messages, blocking = messages+count.Messages, blocking+count.Blocking
@@ -120,16 +124,16 @@ func (c *consuming[Tx]) countDead(p inboxstore.CountDeadMessagesParams) (message
 func (c *consuming[Tx]) testDeadNumbers() {
 	c.parkAll()
 	all := c.dead(inboxstore.ListDeadMessagesParams{})
-	replayed, err := c.InboxHarness.Store.ReplayDeadMessages(c.Context(),
+	replayed, err := parts.Of(c.InboxHarness.Store).Inbox.ReplayDeadMessages(c.Context(),
 		inboxstore.ReplayDeadMessagesParams{Numbers: []int64{all[0].Number, all[7].Number}})
 	c.must(err)
 	c.equal("replayed", replayed.Replaying, 2)
-	discarded, err := c.InboxHarness.Store.DiscardDeadMessages(c.Context(),
+	discarded, err := parts.Of(c.InboxHarness.Store).Inbox.DiscardDeadMessages(c.Context(),
 		inboxstore.DiscardDeadMessagesParams{Numbers: []int64{all[1].Number, all[7].Number, -1}})
 	c.must(err)
 	c.equal("discarded", discarded.Discarded, 2)
-	c.claim(consumer, all[1].ID, inboxstore.ClaimDuplicate, nil)
-	c.claim("another", all[7].ID, inboxstore.ClaimDuplicate, nil)
+	c.claim(consumer, all[1].ID, consumerstore.ClaimDuplicate, nil)
+	c.claim("another", all[7].ID, consumerstore.ClaimDuplicate, nil)
 	left := c.dead(inboxstore.ListDeadMessagesParams{})
 	c.equal("what is still dead", len(left), 6)
 	c.equal("to be replayed", left[0].Replaying && !left[1].Replaying, true)
@@ -169,7 +173,7 @@ func (c *consuming[Tx]) testAppliedAgain() {
 
 		m.ReplayID = uuid.New() // the next replay, which an operator discards
 		c.expectOutcome(bad, m, inbox.OutcomeParked, nil)
-		_, err := c.InboxHarness.Store.DiscardDeadMessages(c.Context(),
+		_, err := parts.Of(c.InboxHarness.Store).Inbox.DiscardDeadMessages(c.Context(),
 			inboxstore.DiscardDeadMessagesParams{Consumer: consumer, IDs: []outbox.ID{m.ID}})
 		c.must(err)
 		c.expectOutcome(fine, m, inbox.OutcomeDuplicate, nil)
@@ -198,12 +202,12 @@ func (c *consuming[Tx]) testAgainWhileDead() {
 
 func (c *consuming[Tx]) testCountHandled() {
 	for range 3 {
-		c.claim(consumer, uuid.New(), inboxstore.ClaimFresh, nil)
+		c.claim(consumer, uuid.New(), consumerstore.ClaimFresh, nil)
 	}
-	c.claim("another", uuid.New(), inboxstore.ClaimFresh, nil)
+	c.claim("another", uuid.New(), consumerstore.ClaimFresh, nil)
 	count := func(retention time.Duration) string {
-		r, err := c.InboxHarness.Store.CountHandled(c.Context(),
-			inboxstore.CountHandledParams{Retention: retention})
+		r, err := parts.Of(c.InboxHarness.Store).Inbox.CountHandled(c.Context(),
+			consumerstore.CountHandledParams{Retention: retention})
 		c.must(err)
 		return fmt.Sprint(r.Counts)
 	}

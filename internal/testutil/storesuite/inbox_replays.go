@@ -5,8 +5,10 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -20,13 +22,13 @@ func (c *consuming[Tx]) testFailedReplayOrder() {
 	c.park(body("k", "never replayed"))
 	first, second := body("k", "bad"), body("k", "bad")
 	c.replayAll(first, body("k", "1"), second, body("k", "2"), body("other", "0"))
-	w := c.waiter(inbox.Config{}, inboxstore.RetryConfig{})
+	w := c.waiter(inbox.Config{}, inbox.RetryConfig{})
 	w.expect("0")
 	w.deliver(0, body("k", "new"))
 	w.expect("0 new")
 
-	_, err := c.InboxHarness.Store.ParkWaitingMessages(c.Context(),
-		inboxstore.WaitingMessagesParams{
+	_, err := parts.Of(c.InboxHarness.Store).Inbox.ParkWaitingMessages(c.Context(),
+		consumerstore.WaitingMessagesParams{
 			Numbers: []int64{c.stored(inboxstore.StateDead)[1].Number},
 		})
 	c.must(err)
@@ -79,7 +81,7 @@ func (c *consuming[Tx]) testInterruptedReplay() {
 // testSlowReplay has another process watch a replay that is running, and then fails.
 func (c *consuming[Tx]) testSlowReplay() {
 	c.replayAll(body("k", "0"), body("k", "1"))
-	watcher := c.waiter(inbox.Config{}, inboxstore.RetryConfig{})
+	watcher := c.waiter(inbox.Config{}, inbox.RetryConfig{})
 	slow := c.routing(func(context.Context, Tx, *outbox.Message) error {
 		for range 3 {
 			watcher.expect("")
@@ -96,15 +98,16 @@ func (c *consuming[Tx]) testWithdrawnReplay() {
 	m := body("k", "0")
 	c.replayAll(m)
 	mark := func(replaying bool) bool {
-		r, err := c.InboxHarness.Store.MarkReplay(c.Context(), inboxstore.MarkReplayParams{
-			Consumer: consumer, Event: m.ID, Version: m.Version, Replaying: replaying,
-		})
+		r, err := parts.Of(c.InboxHarness.Store).Inbox.MarkReplay(c.Context(),
+			consumerstore.MarkReplayParams{
+				Consumer: consumer, Event: m.ID, Version: m.Version, Replaying: replaying,
+			})
 		c.must(err)
 		return r.Changed
 	}
 	c.equal("taken", mark(false), true)
-	_, err := c.InboxHarness.Store.ParkWaitingMessages(c.Context(),
-		inboxstore.WaitingMessagesParams{Numbers: []int64{c.onlyDead().Number}})
+	_, err := parts.Of(c.InboxHarness.Store).Inbox.ParkWaitingMessages(c.Context(),
+		consumerstore.WaitingMessagesParams{Numbers: []int64{c.onlyDead().Number}})
 	c.must(err)
 	c.equal("requested again", mark(true), false)
 }

@@ -10,10 +10,15 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // TestWaitingInbox tests messages that wait in the database.
@@ -48,13 +53,13 @@ func TestWaitingInbox[Tx any](t *testing.T, open func(t *testing.T) InboxHarness
 type waiter[Tx any] struct {
 	*inbox.Inbox[Tx]
 	c       *consuming[Tx]
-	retrier inboxstore.Retrier
+	retrier *inbox.Retrier
 	fixed   bool
 	applied []string
 	last    outbox.Message
 }
 
-func (c *consuming[Tx]) waiter(config inbox.Config, limits inboxstore.RetryConfig) *waiter[Tx] {
+func (c *consuming[Tx]) waiter(config inbox.Config, limits inbox.RetryConfig) *waiter[Tx] {
 	w := &waiter[Tx]{c: c}
 	w.Inbox = c.routing(func(_ context.Context, _ Tx, m *outbox.Message) error {
 		switch text := string(m.Payload); {
@@ -102,18 +107,18 @@ func (c *consuming[Tx]) stored(state inboxstore.State) []inboxstore.DeadMessage 
 }
 
 func (c *consuming[Tx]) retryNow() int {
-	var p inboxstore.WaitingMessagesParams
+	var p consumerstore.WaitingMessagesParams
 	for _, d := range c.stored(inboxstore.StateAny) {
 		p.Numbers = append(p.Numbers, d.Number)
 	}
-	r, err := c.InboxHarness.Store.RetryWaitingMessages(c.Context(), p)
+	r, err := parts.Of(c.InboxHarness.Store).Inbox.RetryWaitingMessages(c.Context(), p)
 	c.must(err)
 	return r.Changed
 }
 
 func (c *consuming[Tx]) testHeldKey() {
-	a := c.waiter(inbox.Config{}, inboxstore.RetryConfig{})
-	b := c.waiter(inbox.Config{}, inboxstore.RetryConfig{})
+	a := c.waiter(inbox.Config{}, inbox.RetryConfig{})
+	b := c.waiter(inbox.Config{}, inbox.RetryConfig{})
 	done, bad := body("k", "0"), body("k", "bad")
 	a.deliver(0, done)
 	a.deliver(2, bad, body("k", "1"))
@@ -128,8 +133,8 @@ func (c *consuming[Tx]) testHeldKey() {
 	head := c.stored(inboxstore.StateWaiting)[0]
 	c.equal("first", fmt.Sprint(head.Waiting(), head.Attempts, " ", head.Error), "true 2 no stock")
 	c.equal("dead messages", len(c.stored(inboxstore.StateDead)), 0)
-	r, err := c.InboxHarness.Store.CountDeadMessages(c.Context(),
-		inboxstore.CountDeadMessagesParams{
+	r, err := parts.Of(c.InboxHarness.Store).Inbox.CountDeadMessages(c.Context(),
+		consumerstore.CountDeadMessagesParams{
 			Filter: inboxstore.Filter{State: inboxstore.StateWaiting},
 		})
 	c.must(err)
@@ -149,20 +154,20 @@ func (c *consuming[Tx]) testHoldScope() {
 		m.Topic = topic
 		return m
 	}
-	queue := c.waiter(inbox.Config{}, inboxstore.RetryConfig{})
+	queue := c.waiter(inbox.Config{}, inbox.RetryConfig{})
 	queue.deliver(2, on("payments", "q", "bad"), on("orders", "q", "1"))
 	queue.deliver(1, on("orders", "q", "2"))
 	queue.fixed = true
 	c.retryNow()
 	queue.expect("bad 1 2")
 
-	w := c.waiter(inbox.Config{}, inboxstore.RetryConfig{ByTopic: true})
+	w := c.waiter(inbox.Config{}, inbox.RetryConfig{ByTopic: true})
 	w.deliver(1, on("payments", "k", "bad"), on("orders", "k", "unused"))
 	w.deliver(0, on("orders", "k", "1"))
 	w.deliver(2, on("orders", "k", "bad"), on("orders", "k", "2"))
 	w.deliver(1, on("payments", "k", "3"))
-	_, err := c.InboxHarness.Store.ParkWaitingMessages(c.Context(),
-		inboxstore.WaitingMessagesParams{
+	_, err := parts.Of(c.InboxHarness.Store).Inbox.ParkWaitingMessages(c.Context(),
+		consumerstore.WaitingMessagesParams{
 			Numbers: []int64{c.stored(inboxstore.StateWaiting)[1].Number},
 		})
 	c.must(err)
@@ -173,11 +178,13 @@ func (c *consuming[Tx]) testHoldScope() {
 }
 
 // aged is a store whose notices were renewed an hour ago.
-type aged[Tx any] struct{ inbox.Store[Tx] }
+type aged struct{ *storetest.Store }
 
-func (s aged[Tx]) ReadAttempts(
-	ctx context.Context, p inboxstore.ReadAttemptsParams,
-) (inboxstore.ReadAttemptsResult, error) {
+func (s aged) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (s aged) ReadAttempts(
+	ctx context.Context, p consumerstore.ReadAttemptsParams,
+) (consumerstore.ReadAttemptsResult, error) {
 	r, err := s.Store.ReadAttempts(ctx, p)
 	r.Age = time.Hour
 	return r, err
@@ -185,7 +192,7 @@ func (s aged[Tx]) ReadAttempts(
 
 func (c *consuming[Tx]) testRolledBackHandler() {
 	config := inbox.Config{Sources: []string{message("").Source}}
-	c.waiter(config, inboxstore.RetryConfig{}).deliver(2, body("k", "bad"), body("k", "1"))
+	c.waiter(config, inbox.RetryConfig{}).deliver(2, body("k", "bad"), body("k", "1"))
 	config.Unknown = inbox.PolicyIgnore
 	retry := func(store inbox.Store[Tx], handles, want string) {
 		c.Helper()
@@ -198,22 +205,22 @@ func (c *consuming[Tx]) testRolledBackHandler() {
 	}
 	retry(c.InboxHarness.Store, "thing.happened@2", "2 0")
 	retry(c.InboxHarness.Store, "other.happened@1", "2 0")
-	retry(aged[Tx]{c.InboxHarness.Store}, "other.happened@1", "0 2")
+	retry(storetest.Typed[Tx](aged{storetest.Of(c.InboxHarness.Store)}), "other.happened@1", "0 2")
 }
 
 func (c *consuming[Tx]) testFreeingKeys() {
-	w, store := c.waiter(inbox.Config{}, inboxstore.RetryConfig{}), c.InboxHarness.Store
+	w, store := c.waiter(inbox.Config{}, inbox.RetryConfig{}), c.InboxHarness.Store
 	w.deliver(4, body("k", "bad"), body("k", "1"), body("k", "bad"), body("k", "2"))
 	all := c.stored(inboxstore.StateWaiting)
-	_, err := store.ReplayDeadMessages(c.Context(),
+	_, err := parts.Of(store).Inbox.ReplayDeadMessages(c.Context(),
 		inboxstore.ReplayDeadMessagesParams{Numbers: []int64{all[1].Number}})
 	c.must(err)
 	w.expect("") // a replay does not take a message out of its order
-	_, err = store.ParkWaitingMessages(c.Context(),
-		inboxstore.WaitingMessagesParams{Numbers: []int64{all[0].Number}})
+	_, err = parts.Of(store).Inbox.ParkWaitingMessages(c.Context(),
+		consumerstore.WaitingMessagesParams{Numbers: []int64{all[0].Number}})
 	c.must(err)
 	w.expect("1")
-	_, err = store.DiscardDeadMessages(c.Context(),
+	_, err = parts.Of(store).Inbox.DiscardDeadMessages(c.Context(),
 		inboxstore.DiscardDeadMessagesParams{Numbers: []int64{all[2].Number}})
 	c.must(err)
 	w.expect("1 2")
@@ -222,12 +229,12 @@ func (c *consuming[Tx]) testFreeingKeys() {
 
 func (c *consuming[Tx]) testBlockedHold() {
 	w := c.waiter(inbox.Config{MaxAttempts: 2, OnFailure: inbox.PolicyBlock},
-		inboxstore.RetryConfig{})
+		inbox.RetryConfig{})
 	w.deliver(2, body("k", "bad"), body("k", "1"))
 	c.retryNow()
 	w.expect("")
 	w.fixed = true
-	_, err := c.InboxHarness.Store.ReplayDeadMessages(c.Context(),
+	_, err := parts.Of(c.InboxHarness.Store).Inbox.ReplayDeadMessages(c.Context(),
 		inboxstore.ReplayDeadMessagesParams{Numbers: []int64{c.onlyDead().Number}})
 	c.must(err)
 	w.expect("bad 1")
@@ -239,17 +246,17 @@ func (c *consuming[Tx]) testFailureHoldsKey() {
 	ctx, store := c.Context(), c.InboxHarness.Store
 	for want, release := range map[string]func(numbers []int64) error{
 		"other bad 1 2": func(numbers []int64) error {
-			_, err := store.ReplayDeadMessages(ctx,
+			_, err := parts.Of(store).Inbox.ReplayDeadMessages(ctx,
 				inboxstore.ReplayDeadMessagesParams{Numbers: numbers})
 			return err
 		},
 		"other 1 2": func(numbers []int64) error {
-			_, err := store.DiscardDeadMessages(ctx,
+			_, err := parts.Of(store).Inbox.DiscardDeadMessages(ctx,
 				inboxstore.DiscardDeadMessagesParams{Numbers: numbers})
 			return err
 		},
 	} {
-		w, bad := c.waiter(holdingConfig, inboxstore.RetryConfig{}), body("k", "bad")
+		w, bad := c.waiter(holdingConfig, inbox.RetryConfig{}), body("k", "bad")
 		w.deliver(2, bad, body("k", "1"))
 		w.deliver(1, body("k", "2"))
 		w.deliver(0, body("another", "other"))
@@ -267,7 +274,7 @@ func (c *consuming[Tx]) testFailureHoldsKey() {
 }
 
 func (c *consuming[Tx]) testParkedHoldsNothing() {
-	c.waiter(inbox.Config{MaxAttempts: 1}, inboxstore.RetryConfig{}).deliver(0, body("k", "bad"))
+	c.waiter(inbox.Config{MaxAttempts: 1}, inbox.RetryConfig{}).deliver(0, body("k", "bad"))
 
 	config, stranger := holdingConfig, body("k", "foreign")
 	config.Sources, stranger.Source = []string{stranger.Source}, "stranger"
@@ -275,7 +282,7 @@ func (c *consuming[Tx]) testParkedHoldsNothing() {
 	unknown := body("k", "newer")
 	unknown.Version = 9
 
-	w := c.waiter(config, inboxstore.RetryConfig{})
+	w := c.waiter(config, inbox.RetryConfig{})
 	w.deliver(0, stranger)
 	w.deliver(0, unknown)
 	w.deliver(0, body("", "bad"))
@@ -299,7 +306,7 @@ func (c *consuming[Tx]) testEnvelope() {
 		func(m *outbox.Message) { m.Key, m.OnlyFor, m.ReplayID = "", consumer, uuid.New() },
 		func(m *outbox.Message) { m.FormerID, m.Attributes = uuid.New(), m.Headers },
 	} {
-		w, m := c.waiter(inbox.Config{}, inboxstore.RetryConfig{}), body("k", "bad")
+		w, m := c.waiter(inbox.Config{}, inbox.RetryConfig{}), body("k", "bad")
 		m.Headers = map[string]string{"tenant": "north"}
 		change(m)
 		w.deliver(1, m)
@@ -312,40 +319,43 @@ func (c *consuming[Tx]) testEnvelope() {
 }
 
 func (c *consuming[Tx]) testWaitingLimits() {
-	rows := c.waiter(inbox.Config{}, inboxstore.RetryConfig{MaxMessages: 2})
+	rows := c.waiter(inbox.Config{}, inbox.RetryConfig{MaxMessages: 2})
 	rows.deliver(2, body("k", "bad"), body("k", "1"), body("k", "2"))
 	rows.deliver(0, body("k", "2"))
 	rows.expect("")
-	bytes := c.waiter(inbox.Config{}, inboxstore.RetryConfig{MaxBytes: 5})
+	bytes := c.waiter(inbox.Config{}, inbox.RetryConfig{MaxBytes: 5})
 	bytes.deliver(1, body("k", "2"), body("k", "3"))
 }
 
 // withoutHolds is the store of a role that may not read holds.
-type withoutHolds[Tx any] struct{ inbox.Store[Tx] }
+type withoutHolds struct{ *storetest.Store }
 
-func (withoutHolds[Tx]) ListHolds(
-	context.Context, inboxstore.ListHoldsParams,
-) (inboxstore.ListHoldsResult, error) {
+func (s withoutHolds) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (withoutHolds) ListHolds(
+	context.Context, consumerstore.ListHoldsParams,
+) (consumerstore.ListHoldsResult, error) {
 	//lint:ignore ST1005 This is the text of MySQL's driver.
-	return inboxstore.ListHoldsResult{}, errors.New("Error 1142: SELECT command denied")
+	return consumerstore.ListHoldsResult{}, errors.New("Error 1142: SELECT command denied")
 }
 
 func (c *consuming[Tx]) testReplicaWithoutHolds() {
 	config := inbox.Config{Sources: []string{message("").Source}}
-	c.waiter(config, inboxstore.RetryConfig{}).deliver(1, body("a", "bad"))
-	c.waiter(config, inboxstore.RetryConfig{}).deliver(1, body("b", "bad"))
+	c.waiter(config, inbox.RetryConfig{}).deliver(1, body("a", "bad"))
+	c.waiter(config, inbox.RetryConfig{}).deliver(1, body("b", "bad"))
 	routes := map[string]inbox.Route[Tx]{"thing.happened@1": inbox.RouteTo(c.effect)}
-	denied := inbox.New(consumer, withoutHolds[Tx]{c.InboxHarness.Store}, routes).Configure(config)
+	denied := inbox.New(consumer, storetest.Typed[Tx](
+		withoutHolds{storetest.Of(c.InboxHarness.Store)}), routes).Configure(config)
 	c.must(denied.Upkeep(c.Context()))
 	for range 2 {
-		w := c.waiter(config, inboxstore.RetryConfig{})
+		w := c.waiter(config, inbox.RetryConfig{})
 		w.deliver(0, body("c", "bad"))
 		w.deliver(1, body("a", "1"))
 	}
 }
 
 func (c *consuming[Tx]) testWaitingCrash() {
-	w, crash := c.waiter(inbox.Config{MaxAttempts: 2}, inboxstore.RetryConfig{}), body("k", "crash")
+	w, crash := c.waiter(inbox.Config{MaxAttempts: 2}, inbox.RetryConfig{}), body("k", "crash")
 	w.deliver(3, body("k", "bad"), crash, body("k", "1"))
 	w.fixed = true
 	eventually.True(c, "the message is parked", func() bool {
@@ -358,7 +368,7 @@ func (c *consuming[Tx]) testWaitingCrash() {
 }
 
 func (c *consuming[Tx]) testForgottenEvent() {
-	w := c.waiter(inbox.Config{Retention: time.Minute}, inboxstore.RetryConfig{})
+	w := c.waiter(inbox.Config{Retention: time.Minute}, inbox.RetryConfig{})
 	deliver := func(m *outbox.Message, age time.Duration, want inbox.Outcome) {
 		c.Helper()
 		got, err := w.Handle(inbox.ContextWithPublishTime(c.Context(), time.Now().Add(-age)), m)
@@ -368,24 +378,24 @@ func (c *consuming[Tx]) testForgottenEvent() {
 	old, delayed := body("k", "old"), body("k", "delayed")
 	deliver(old, time.Hour, inbox.OutcomeApplied) // nothing has been forgotten
 	eventually.True(c, "the event is forgotten", func() bool {
-		r, err := c.InboxHarness.Store.Forget(c.Context(),
-			inboxstore.ForgetParams{Consumer: consumer, Retention: time.Microsecond, Limit: 10})
+		r, err := parts.Of(c.InboxHarness.Store).Inbox.Forget(c.Context(),
+			consumerstore.ForgetParams{Consumer: consumer, Retention: time.Microsecond, Limit: 10})
 		c.must(err)
 		return r.Forgotten > 0
 	})
 	deliver(old, time.Hour, inbox.OutcomeParked)
 	delayed.CreatedAt = time.Now().Add(-time.Hour)
 	deliver(delayed, 0, inbox.OutcomeApplied)
-	_, err := c.InboxHarness.Store.ReplayDeadMessages(c.Context(),
+	_, err := parts.Of(c.InboxHarness.Store).Inbox.ReplayDeadMessages(c.Context(),
 		inboxstore.ReplayDeadMessagesParams{Numbers: []int64{c.onlyDead().Number}})
 	c.must(err)
 	w.expect("old delayed old")
 }
 
 func (c *consuming[Tx]) testAttemptNumbers() {
-	w, m, next := c.waiter(inbox.Config{}, inboxstore.RetryConfig{}), body("k", "bad"), 0
+	w, m, next := c.waiter(inbox.Config{}, inbox.RetryConfig{}), body("k", "bad"), 0
 	_, cause := w.Handle(c.Context(), m)
-	r := inbox.NewRetrier(w, inboxstore.RetryConfig{Attempt: func(
+	r := inbox.NewRetrier(w, inbox.RetryConfig{Attempt: func(
 		_ context.Context, _ *outbox.Message, n int,
 	) (inbox.Outcome, time.Duration, error) {
 		next = n
@@ -396,17 +406,18 @@ func (c *consuming[Tx]) testAttemptNumbers() {
 
 	// A subscriber records in the hold how often it has tried the message.
 	store := c.InboxHarness.Store
-	listed, err := store.ListHolds(c.Context(),
-		inboxstore.ListHoldsParams{Consumer: consumer, Limit: 1})
+	listed, err := parts.Of(store).Inbox.ListHolds(c.Context(),
+		consumerstore.ListHoldsParams{Consumer: consumer, Limit: 1})
 	c.must(err)
 	c.must(c.inTx(func(ctx context.Context, tx Tx) error {
-		hold, err := store.LockHold(ctx, tx,
-			inboxstore.Hold{Consumer: consumer, ID: listed.Holds[0].ID})
+		hold, err := parts.Of(store).Inbox.LockHold(ctx, tx,
+			consumerstore.Hold{Consumer: consumer, ID: listed.Holds[0].ID})
 		if err != nil {
 			return err
 		}
 		hold.Failures = 4
-		_, err = store.SaveHold(ctx, tx, inboxstore.SaveHoldParams{Hold: hold, Delay: time.Hour})
+		_, err = parts.Of(store).Inbox.SaveHold(ctx, tx,
+			consumerstore.SaveHoldParams{Hold: hold, Delay: time.Hour})
 		return err
 	}))
 

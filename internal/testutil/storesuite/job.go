@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -248,7 +249,7 @@ var jobBasics = jobTests{
 }
 
 func (w *jobWorld) now() time.Time {
-	now, err := w.store.JobStore().Now(w.ctx)
+	now, err := parts.Of(w.store).Jobs.Now(w.ctx)
 	w.must(err)
 	return now
 }

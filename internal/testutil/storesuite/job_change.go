@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
@@ -122,7 +123,7 @@ var jobChanges = jobTests{
 				return err
 			}), nil)
 		}
-		overlaps := !w.store.JobStore().SingleWriter()
+		overlaps := !parts.Of(w.store).Jobs.SingleWriter()
 		q := longJobs(func(ctx context.Context, _ *jobs.Attempt, a jobArgs) error {
 			if a.N == 1 {
 				withdraw(early)
@@ -215,7 +216,7 @@ var jobChanges = jobTests{
 	},
 	"JobsRestartTogetherAfterOneCrash": func(w *jobWorld) {
 		w.enqueueMany(6, jobArgs{})
-		_, err := w.store.JobStore().Claim(w.ctx,
+		_, err := parts.Of(w.store).Jobs.Claim(w.ctx,
 			jobstore.Claim{Queue: "q", Priority: 3, Types: []string{"job@1"}, Limit: 6})
 		w.must(err)
 		g := w.gate()

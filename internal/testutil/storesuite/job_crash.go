@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
@@ -22,7 +21,7 @@ func (w *jobWorld) crashDuring(running int) {
 	g.Await(running)
 	w.must(jobs.OperatorOf(w.store).PauseQueue(w.ctx, "q", true))
 	w.endLeases()
-	for j, err := range jobs.OperatorOf(w.store).List(w.ctx, jobstore.Filter{}) {
+	for j, err := range jobs.OperatorOf(w.store).List(w.ctx, jobs.Filter{}) {
 		w.must(err)
 		w.awaitState(jobs.Ref{ID: j.ID}, jobs.StateReady)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/members"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -75,7 +76,7 @@ func (w *jobWorld) testFencedTransactions() {
 
 // takeOver starts a new attempt of a running job, as another runner does once the lease has ended.
 func (w *jobWorld) takeOver(id outbox.ID) error {
-	return w.store.JobStore().Transact(w.ctx, time.Hour, func(s jobstore.Statements) error {
+	return parts.Of(w.store).Jobs.Transact(w.ctx, time.Hour, func(s jobstore.Statements) error {
 		found, err := s.Get(w.ctx, []outbox.ID{id}, false)
 		if len(found) == 0 {
 			return fmt.Errorf("the job was not found: %v", err)
@@ -85,7 +86,7 @@ func (w *jobWorld) takeOver(id outbox.ID) error {
 		if _, err := s.Editor().Hold(w.ctx, job.Seq, true); err != nil { // Move skips a locked row
 			return err
 		}
-		expiry := jobstore.Move{From: jobs.StateRunning, To: jobs.StateReady}
+		expiry := jobstore.Move{From: jobstore.Running, To: jobstore.Ready}
 		if _, err := s.Move(w.ctx, []jobstore.Ref{job}, expiry); err != nil {
 			return err
 		}

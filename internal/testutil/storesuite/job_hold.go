@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -38,9 +39,9 @@ func (w *jobWorld) holdKey() jobs.Ref {
 // wantHolds expects a number of holds that are in force, and no others.
 func (w *jobWorld) wantHolds(n int) {
 	w.Helper()
-	holds, err := w.store.JobStore().Holds(w.ctx, "q", 10)
+	holds, err := parts.Of(w.store).Jobs.Holds(w.ctx, "q", 10)
 	w.must(err)
-	ended, err := w.store.JobStore().EndedHolds(w.ctx, 10)
+	ended, err := parts.Of(w.store).Jobs.EndedHolds(w.ctx, 10)
 	w.must(err)
 	w.want("holds in force, and others", []int{len(holds), len(ended)}, []int{n, 0})
 }
@@ -62,10 +63,10 @@ var jobHolds = jobTests{
 		w.wantOrder([]int64{2, 3}, "keyed")
 	},
 	"KeyContinuesIfAnOlderReleaseDeletesItsDeadJob": func(w *jobWorld) {
-		db := w.store.JobStore()
+		db := parts.Of(w.store).Jobs
 		found, err := db.Get(w.ctx, []outbox.ID{w.holdKey().ID}, false)
 		w.must(err)
-		_, err = db.Delete(w.ctx, []jobstore.Ref{found[0].Ref}, jobs.StateDead)
+		_, err = db.Delete(w.ctx, []jobstore.Ref{found[0].Ref}, jobstore.Dead)
 		w.must(err)
 		w.wantOrder([]int64{2, 3}, "keyed")
 	},
@@ -99,10 +100,10 @@ var jobHolds = jobTests{
 		w.wantHolds(0)
 	},
 	"JobThatDiedBeforeTheUpgradeHoldsNothing": func(w *jobWorld) {
-		db, first := w.store.JobStore(), w.enqueue(keyedJob(1))
+		db, first := parts.Of(w.store).Jobs, w.enqueue(keyedJob(1))
 		found, err := db.Get(w.ctx, []outbox.ID{first.ID}, false)
 		w.must(err)
-		death := jobstore.Move{From: jobs.StateReady, To: jobs.StateDead, Error: "failed"}
+		death := jobstore.Move{From: jobstore.Ready, To: jobstore.Dead, Error: "failed"}
 		_, err = db.Move(w.ctx, []jobstore.Ref{found[0].Ref}, death)
 		w.must(err)
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
@@ -31,7 +32,7 @@ func (w *jobWorld) wantEventualOrder(want []int64, kinds ...string) {
 
 func (w *jobWorld) wantPostponed(want int64) {
 	w.Helper()
-	seq, _, err := w.store.JobStore().Editor().Postponed(w.ctx, "q")
+	seq, _, err := parts.Of(w.store).Jobs.Editor().Postponed(w.ctx, "q")
 	w.want("the first postponed job", []any{seq, err}, []any{want, nil})
 }
 
@@ -75,7 +76,7 @@ var jobIdentity = jobTests{
 			}, kind), jobs.Stats{Done: 1})
 		}
 		w.wantOrder(nil)
-		left, err := w.store.JobStore().Editor().EndedTracked(w.ctx, 0, 9)
+		left, err := parts.Of(w.store).Jobs.Editor().EndedTracked(w.ctx, 0, 9)
 		w.want("records of ended jobs", []any{len(left), err}, []any{0, nil})
 	},
 	"ByUniqueFindsEveryTwinOfAKey": func(w *jobWorld) {
@@ -91,7 +92,7 @@ var jobIdentity = jobTests{
 	"ByUniqueFindsAJobWhoseOlderRunnerCrashed": func(w *jobWorld) {
 		a := jobArgs{Kind: "pending"}
 		w.enqueue(a)
-		_, err := w.store.JobStore().Claim(w.ctx,
+		_, err := parts.Of(w.store).Jobs.Claim(w.ctx,
 			jobstore.Claim{Queue: "q", Priority: 3, Types: []string{"jobpending@1"}, Limit: 1})
 		w.must(err)
 		w.must(jobs.OperatorOf(w.store).PauseQueue(w.ctx, "q", true))
@@ -238,7 +239,7 @@ var jobIdentityOverlap = jobTests{
 						return err
 					}
 				}
-				return w.store.JobStore().Transact(w.ctx, eventually.Patience, wantUnlocked)
+				return parts.Of(w.store).Jobs.Transact(w.ctx, eventually.Patience, wantUnlocked)
 			}))
 		}
 		for _, kind := range []string{"pending", "unfinished", "period"} {
@@ -251,7 +252,7 @@ var jobIdentityOverlap = jobTests{
 		seq := w.find(ref).Seq
 		w.rollBack(func(tx any) {
 			w.cancelIn(tx, jobs.ByID(ref.ID), 1)
-			w.want("Track", w.store.JobStore().Editor().Track(w.ctx, []int64{seq}, true), nil)
+			w.want("Track", parts.Of(w.store).Jobs.Editor().Track(w.ctx, []int64{seq}, true), nil)
 		})
 		w.wantPostponed(seq)
 	},

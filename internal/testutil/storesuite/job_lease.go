@@ -9,15 +9,18 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 var jobLeases = jobTests{
 	"JobOutlastsLeasesWhileThePoolIsFull": func(w *jobWorld) {
 		store, fill := w.NewStore()
 		var effects []int64
-		probe := func() { _, _ = w.store.JobStore().Now(w.ctx) } // only its delay matters
+		probe := func() { _, _ = parts.Of(w.store).Jobs.Now(w.ctx) } // only its delay matters
 		eventually.Unstalled(w.T, probe, func() error {
 			n := int64(len(effects))
 			effects = append(effects, n)
@@ -53,7 +56,7 @@ var jobLeases = jobTests{
 			w.start(w.replica(), jobs.Config{},
 				longJobs(func(ctx context.Context, job *jobs.Attempt, a jobArgs) error {
 					if job.Info.Attempt == 1 {
-						go w.moveRunning(jobstore.Move{To: jobs.StateReady, Priority: 1})
+						go w.moveRunning(jobstore.Move{To: jobstore.Ready, Priority: 1})
 					}
 					return w.complete(ctx, job, a)
 				}))
@@ -64,7 +67,7 @@ var jobLeases = jobTests{
 	"ExpirySparesARenewedLease": func(w *jobWorld) {
 		ref := w.enqueue(jobArgs{Kind: "twice"})
 		w.abandon(3)
-		w.must(w.moveRunning(jobstore.Move{To: jobs.StateReady, OnlyDue: true}))
+		w.must(w.moveRunning(jobstore.Move{To: jobstore.Ready, OnlyDue: true}))
 		w.wantJob(ref, jobs.StateRunning, 1)
 	},
 	"JobThatKillsItsProcessEndsUpDead": func(w *jobWorld) {
@@ -94,7 +97,7 @@ var jobLeases = jobTests{
 	},
 	"LostClaimCostsNoAttempt": func(w *jobWorld) {
 		ref := w.enqueue(jobArgs{}, jobs.Retain(time.Hour))
-		db := &faultyJobDB{DB: w.store.JobStore()}
+		db := &faultyJobDB{DB: parts.Of(w.store).Jobs}
 		db.loseClaim.Store(true)
 		w.start(faultyJobStore{w.store, db}, jobs.Config{Lease: time.Hour}, txJobs(w.write))
 		w.awaitState(ref, jobs.StateDone)
@@ -102,7 +105,7 @@ var jobLeases = jobTests{
 	},
 	"RunnerThatCannotRenewCancelsHandlers": func(w *jobWorld) {
 		w.enqueue(jobArgs{})
-		db, causes := &faultyJobDB{DB: w.store.JobStore()}, make(chan error, 1)
+		db, causes := &faultyJobDB{DB: parts.Of(w.store).Jobs}, make(chan error, 1)
 		w.start(faultyJobStore{w.store, db}, jobs.Config{Lease: 500 * time.Millisecond},
 			longJobs(func(ctx context.Context, _ *jobs.Attempt, _ jobArgs) error {
 				if len(causes) == 0 && !db.down.Swap(true) {
@@ -201,17 +204,17 @@ func (w *jobWorld) outlastLease(store jobs.Store, fill func() func(), a jobArgs)
 
 // abandon claims the jobs of the kind "twice", like a process that is then killed.
 func (w *jobWorld) abandon(priority int) {
-	_, err := w.store.JobStore().Claim(w.ctx, jobstore.Claim{
+	_, err := parts.Of(w.store).Jobs.Claim(w.ctx, jobstore.Claim{
 		Queue: "q", Priority: priority, Types: []string{"jobtwice@1"}, Limit: 100, Lease: time.Hour,
 	})
 	w.must(err)
 }
 
-func (w *jobWorld) endLeases() { w.must(w.moveRunning(jobstore.Move{To: jobs.StateRunning})) }
+func (w *jobWorld) endLeases() { w.must(w.moveRunning(jobstore.Move{To: jobstore.Running})) }
 
 func (w *jobWorld) moveRunning(m jobstore.Move) error {
-	db := w.store.JobStore()
-	m.From = jobs.StateRunning
+	db := parts.Of(w.store).Jobs
+	m.From = jobstore.Running
 	refs, err := db.Due(w.ctx,
 		jobstore.Scan{Queue: "q", State: m.From, Ahead: 2 * time.Hour, Limit: 100})
 	if err == nil {
@@ -225,7 +228,9 @@ type faultyJobStore struct {
 	db jobstore.DB
 }
 
-func (s faultyJobStore) JobStore() jobstore.DB { return s.db }
+func (s faultyJobStore) Parts() storage.Parts {
+	return storetest.WithJobs(s.Store, s.db)
+}
 
 // faultyJobDB can lose a claim's answer, fail renewals and report another time.
 type faultyJobDB struct {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/members"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -156,22 +157,22 @@ func (w *jobWorld) enqueueRound(name string, round []roundJob) {
 // cancelled. The cancellation of a ready job would not involve a runner.
 func (w *jobWorld) requestCancellation(ref jobs.Ref) {
 	w.Helper()
-	db := w.store.JobStore()
+	db := parts.Of(w.store).Jobs
 	found, err := db.Get(w.ctx, []outbox.ID{ref.ID}, false)
 	w.must(err)
 	job := []jobstore.Ref{found[0].Ref}
 
-	_, err = db.Move(w.ctx, job, jobstore.Move{From: jobs.StateReady, To: jobs.StateRunning})
+	_, err = db.Move(w.ctx, job, jobstore.Move{From: jobstore.Ready, To: jobstore.Running})
 	w.must(err)
 	w.change(jobs.Operator.Cancel, ref)
-	_, err = db.Move(w.ctx, job, jobstore.Move{From: jobs.StateRunning, To: jobs.StateReady})
+	_, err = db.Move(w.ctx, job, jobstore.Move{From: jobstore.Running, To: jobstore.Ready})
 	w.must(err)
 }
 
 // runRound runs one attempt of each job, and has the outcomes stored together. It leaves the queue
 // paused, so that no further attempt changes a job.
 func (w *jobWorld) runRound(round []roundJob) {
-	db := &gatheringJobDB{DB: w.store.JobStore(), attempts: len(round)}
+	db := &gatheringJobDB{DB: parts.Of(w.store).Jobs, attempts: len(round)}
 	db.beforeRound = func() {
 		for _, j := range round {
 			if j.losesLease {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
@@ -52,7 +53,7 @@ func (w *jobWorld) runTicks(t *jobs.Type, at string) (got []string, logged strin
 	}
 	var runners sync.WaitGroup
 	for range 2 {
-		store := faultyJobStore{w.store, &faultyJobDB{DB: w.store.JobStore(), now: now}}
+		store := faultyJobStore{w.store, &faultyJobDB{DB: parts.Of(w.store).Jobs, now: now}}
 		q := jobs.Queue{Name: "q", Routes: []jobs.Route{route}}
 		r, err := jobs.NewRunner(store, config, q)
 		w.must(err)

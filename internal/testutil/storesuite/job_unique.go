@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -242,7 +243,7 @@ var jobUniqueOverlap = jobTests{
 // startSnapshot reads the jobs in tx, which starts its snapshot if its level has one.
 func (w *jobWorld) startSnapshot(tx any) {
 	w.Helper()
-	s, err := w.store.JobStore().In(w.ctx, tx)
+	s, err := parts.Of(w.store).Jobs.In(w.ctx, tx)
 	w.must(err)
 	_, err = s.List(w.ctx, jobstore.Page{Limit: 1})
 	w.must(err)

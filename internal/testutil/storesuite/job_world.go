@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
@@ -206,7 +207,7 @@ func (w *jobWorld) awaitState(ref jobs.Ref, state jobs.State) {
 func (w *jobWorld) awaitEmpty() {
 	w.Helper()
 	eventually.True(w.T, "an empty queue", func() bool {
-		queue, err := w.store.JobStore().NextQueue(w.ctx, "")
+		queue, err := parts.Of(w.store).Jobs.NextQueue(w.ctx, "")
 		return queue == "" && err == nil
 	})
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -18,7 +18,7 @@ func message(key string) *outbox.Message { return body(key, `{"entity":"a"}`) }
 func body(key, payload string) *outbox.Message {
 	return &outbox.Message{
 		ID: uuid.New(), Type: "thing.happened", Version: 1, Source: "outboxgen/conformance",
-		Topic: Topic, Key: key, Payload: []byte(payload), ContentType: storage.ContentType,
+		Topic: Topic, Key: key, Payload: []byte(payload), ContentType: eventstore.ContentType,
 		CreatedAt: time.Now().UTC().Truncate(time.Microsecond),
 	}
 }

@@ -8,13 +8,16 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
-// TestOperator tests an implementation of storage.Operator. The Harness must accept the events of
-// TestStorePolicies.
+// TestOperator tests an implementation of eventstore.Operator. The Harness must accept the events
+// of TestStorePolicies.
 func TestOperator(t *testing.T, open func(t *testing.T) Harness) {
 	runStoreTests(t, open, operatorTests, nil)
 }
@@ -42,12 +45,12 @@ func (w *world) kill() {
 	relay, owned := w.join(time.Minute)
 	all := w.all()
 	for len(all) > 0 {
-		p := storage.SettleParams{Relay: relay, Owned: owned}
+		p := eventstore.SettleParams{Relay: relay, Owned: owned}
 		n := min(3, len(all))
 		for _, i := range all[:n] {
-			move := storage.DeadLetterMove{
+			move := eventstore.DeadLetterMove{
 				Position: i.Position, Attempts: 5,
-				Error: fmt.Sprintf("refused %d", number(&i.Message)),
+				Error: fmt.Sprintf("refused %d", storedNumber(i.Message)),
 			}
 			if i.Policy.Strict {
 				p.Blocking = append(p.Blocking, move)
@@ -58,23 +61,23 @@ func (w *world) kill() {
 		w.equal("dead", w.settle(p), n)
 		all = all[n:]
 	}
-	_, err := w.Store.Leave(w.Context(), storage.LeaveParams{Relay: relay})
+	_, err := parts.Of(w.Store).Leave(w.Context(), eventstore.LeaveParams{Relay: relay})
 	w.must(err)
 }
 
-func (w *world) find(p storage.FindEventsParams) storage.FindEventsResult {
+func (w *world) find(p eventstore.FindEventsParams) eventstore.FindEventsResult {
 	w.Helper()
-	found, err := w.Store.FindEvents(w.Context(), p)
+	found, err := parts.Of(w.Store).FindEvents(w.Context(), p)
 	w.must(err)
 	return found
 }
 
 // found returns the numbers of the events that a filter selects, in order.
-func (w *world) found(state storage.State, f storage.Filter) (list []int64) {
+func (w *world) found(state eventstore.State, f storage.Filter) (list []int64) {
 	w.Helper()
-	p := storage.FindEventsParams{State: state, Filter: f, Limit: 100, Payloads: true}
+	p := eventstore.FindEventsParams{State: state, Filter: f, Limit: 100, Payloads: true}
 	for _, e := range w.find(p).Events {
-		list = append(list, number(&e.Message))
+		list = append(list, storedNumber(e.Message))
 	}
 	return list
 }
@@ -88,7 +91,7 @@ func testPages(w *world) {
 	w.kill()
 	seen := map[storage.ID]bool{}
 	blocking := 0
-	p := storage.FindEventsParams{State: storage.StateDead, Limit: 3}
+	p := eventstore.FindEventsParams{State: eventstore.StateDead, Limit: 3}
 	for {
 		page := w.find(p)
 		if len(page.Events) == 0 {
@@ -102,9 +105,9 @@ func testPages(w *world) {
 			if seen[e.ID] = true; e.Blocking {
 				blocking++
 			}
-			p.After = storage.PageEnd{At: e.At, Seq: e.Seq}
+			p.After = eventstore.PageEnd{At: e.At, Seq: e.Seq}
 		}
-		w.equal("the page's end", page.End(storage.PageEnd{}), p.After)
+		w.equal("the page's end", page.End(eventstore.PageEnd{}), p.After)
 	}
 	w.equal("dead letters and those that keep their place",
 		fmt.Sprint(len(seen), blocking), fmt.Sprint(n, n/2))
@@ -116,7 +119,7 @@ func testFilters(w *world) {
 	ids := w.enqueue(outboxtest.Event{Entity: "a", N: 1}, outboxtest.Event{Entity: "b", N: 2},
 		StrictEvent{Entity: "a", N: 3}, StrictEvent{Entity: "c", N: 4})
 	w.kill()
-	all := w.find(storage.FindEventsParams{State: storage.StateDead, Limit: 9}).Events
+	all := w.find(eventstore.FindEventsParams{State: eventstore.StateDead, Limit: 9}).Events
 	w.equal("all", len(all), 4)
 	at := all[len(all)-1].At
 	for _, test := range []struct {
@@ -144,9 +147,9 @@ func testFilters(w *world) {
 			Since: all[0].At, Before: at.Add(time.Microsecond),
 		}, []int64{1, 2, 3, 4}},
 	} {
-		w.equal(test.name, sorted(w.found(storage.StateDead, test.f)), test.want)
+		w.equal(test.name, sorted(w.found(eventstore.StateDead, test.f)), test.want)
 		counted := 0
-		for _, c := range w.count(storage.StateDead, test.f) {
+		for _, c := range w.count(eventstore.StateDead, test.f) {
 			counted += c.Events
 		}
 		w.equal(test.name+", counted", counted, len(test.want))
@@ -162,21 +165,21 @@ func testFindPending(w *world) {
 			outbox.After(time.Duration(2-n)*time.Hour))
 	}
 	w.must(tx.Commit(w.Context()))
-	w.equal("pending", w.found(storage.StatePending, storage.Filter{}), []int64{1, 2, 3})
-	w.equal("of a key", w.found(storage.StatePending, storage.Filter{Key: "a"}), []int64{1, 2})
-	w.equal("delayed", w.found(storage.StateDelayed, storage.Filter{}), []int64{11, 10})
-	w.equal("dead", w.found(storage.StateDead, storage.Filter{}), []int64(nil))
-	page := w.find(storage.FindEventsParams{State: storage.StatePending, Limit: 2})
-	next := w.find(storage.FindEventsParams{
-		State: storage.StatePending, Limit: 2, After: page.End(storage.PageEnd{}),
+	w.equal("pending", w.found(eventstore.StatePending, storage.Filter{}), []int64{1, 2, 3})
+	w.equal("of a key", w.found(eventstore.StatePending, storage.Filter{Key: "a"}), []int64{1, 2})
+	w.equal("delayed", w.found(eventstore.StateDelayed, storage.Filter{}), []int64{11, 10})
+	w.equal("dead", w.found(eventstore.StateDead, storage.Filter{}), []int64(nil))
+	page := w.find(eventstore.FindEventsParams{State: eventstore.StatePending, Limit: 2})
+	next := w.find(eventstore.FindEventsParams{
+		State: eventstore.StatePending, Limit: 2, After: page.End(eventstore.PageEnd{}),
 	})
 	w.equal("pages", fmt.Sprint(len(page.Events), len(next.Events)), "2 1")
 }
 
-func (w *world) count(state storage.State, f storage.Filter) []storage.EventCount {
+func (w *world) count(state eventstore.State, f storage.Filter) []eventstore.EventCount {
 	w.Helper()
-	counted, err := w.Store.CountEvents(w.Context(),
-		storage.CountEventsParams{State: state, Filter: f})
+	counted, err := parts.Of(w.Store).CountEvents(w.Context(),
+		eventstore.CountEventsParams{State: state, Filter: f})
 	w.must(err)
 	return counted.Counts
 }
@@ -187,10 +190,10 @@ func testCountEvents(w *world) {
 	w.enqueue(outboxtest.Event{Entity: "a", N: 3}, outboxtest.Event{Entity: "a", N: 4},
 		LooseEvent{Entity: "a", N: 5})
 	relay, owned := w.join(time.Minute)
-	p := storage.SettleParams{Relay: relay, Owned: owned}
+	p := eventstore.SettleParams{Relay: relay, Owned: owned}
 	for _, i := range w.all() {
-		if n := number(&i.Message); n == 3 || n == 5 {
-			p.Retries = append(p.Retries, storage.Retry{
+		if n := storedNumber(i.Message); n == 3 || n == 5 {
+			p.Retries = append(p.Retries, eventstore.Retry{
 				Position: i.Position, Attempts: 1, Delay: time.Hour, Error: "later",
 			})
 		}
@@ -198,7 +201,7 @@ func testCountEvents(w *world) {
 	w.equal("put off", w.settle(p), 2)
 	var got []string
 	for _, c := range w.count("", storage.Filter{}) {
-		got = append(got, fmt.Sprint(c.State, " ", storage.TypeName(c.Type, int(c.Version)), " ",
+		got = append(got, fmt.Sprint(c.State, " ", eventstore.TypeName(c.Type, int(c.Version)), " ",
 			c.Topic, " ", c.Events, " ", c.Holding))
 		if c.Oldest.IsZero() {
 			w.Errorf("%s %s: no time of the oldest", c.State, c.Type)
@@ -220,26 +223,27 @@ func testSingleLetters(w *world) {
 	w.must(tx.Commit(w.Context()))
 	w.kill()
 	at := map[int64]storage.Position{}
-	p := storage.FindEventsParams{State: storage.StateDead, Limit: 9, Payloads: true}
+	p := eventstore.FindEventsParams{State: eventstore.StateDead, Limit: 9, Payloads: true}
 	for _, e := range w.find(p).Events {
-		at[number(&e.Message)] = e.Position
+		at[storedNumber(e.Message)] = e.Position
 	}
 	replayed, err := w.Store.ReplayDeadLetters(w.Context(),
 		storage.ReplayDeadLettersParams{At: []storage.Position{at[2]}})
 	w.must(err)
 	w.equal("replayed", replayed.Replayed, 1)
-	w.equal("pending", w.found(storage.StatePending, storage.Filter{}), []int64{2})
+	w.equal("pending", w.found(eventstore.StatePending, storage.Filter{}), []int64{2})
 	discarded, err := w.Store.DiscardDeadLetters(w.Context(),
 		storage.DiscardDeadLettersParams{At: []storage.Position{at[1], at[2]}})
 	w.must(err)
 	w.equal("discarded", discarded.Discarded, 1)
-	w.equal("dead", w.found(storage.StateDead, storage.Filter{}), []int64{3})
+	w.equal("dead", w.found(eventstore.StateDead, storage.Filter{}), []int64{3})
 }
 
 func testEdit(w *world) {
 	w.enqueue(outboxtest.Event{Entity: "a", N: 1}, StrictEvent{Entity: "b", N: 2})
 	w.kill()
-	for _, e := range w.find(storage.FindEventsParams{State: storage.StateDead, Limit: 9}).Events {
+	for _, e := range w.find(eventstore.FindEventsParams{State: eventstore.StateDead,
+		Limit: 9}).Events {
 		for _, at := range []storage.Position{e.Position, {Seq: e.Seq, Event: uuid.New()}} {
 			done, err := w.Store.EditDeadLetter(w.Context(), storage.EditDeadLetterParams{
 				At: at, Payload: []byte(`{"entity":"a","n":7}`),
@@ -248,7 +252,7 @@ func testEdit(w *world) {
 			w.equal("edited", done.Edited, at == e.Position)
 		}
 	}
-	w.equal("their numbers", w.found(storage.StateDead, storage.Filter{}), []int64{7, 7})
+	w.equal("their numbers", w.found(eventstore.StateDead, storage.Filter{}), []int64{7, 7})
 	pending := w.enqueue(outboxtest.Event{Entity: "c", N: 3})
 	for _, i := range w.all() {
 		if i.ID != pending[0] {
@@ -265,19 +269,20 @@ func testRetryEvents(w *world) {
 	w.enqueue(outboxtest.Event{Entity: "a", N: 1}, outboxtest.Event{Entity: "b", N: 2})
 	relay, owned := w.join(time.Minute)
 	all := w.all()
-	w.equal("put off", w.settle(storage.SettleParams{
-		Relay: relay, Owned: owned, Retries: []storage.Retry{
+	w.equal("put off", w.settle(eventstore.SettleParams{
+		Relay: relay, Owned: owned, Retries: []eventstore.Retry{
 			{Position: all[0].Position, Attempts: 3, Delay: time.Hour, Error: "later"},
 		},
 	}), 1)
-	waiting := w.find(storage.FindEventsParams{
-		State: storage.StatePending, Limit: 9, Filter: storage.Filter{Error: "late"},
+	waiting := w.find(eventstore.FindEventsParams{
+		State: eventstore.StatePending, Limit: 9, Filter: storage.Filter{Error: "late"},
 	}).Events
 	w.equal("waiting", len(waiting), 1)
 	if waiting[0].NextAt.IsZero() {
 		w.Error("it does not say when it is tried again")
 	}
-	done, err := w.Store.RetryEvents(w.Context(), storage.RetryEventsParams{At: positions(all)})
+	done, err := parts.Of(w.Store).RetryEvents(w.Context(),
+		eventstore.RetryEventsParams{At: positions(all)})
 	w.must(err)
 	w.equal("retried", done.Retried, 1)
 	due := w.due()
@@ -286,7 +291,7 @@ func testRetryEvents(w *world) {
 }
 
 func testActions(w *world) {
-	first := storage.Action{
+	first := eventstore.Action{
 		ID: uuid.Must(uuid.NewV7()), Actor: "ada", Reason: "the broker is back",
 		Command: "dead replay", Selection: "type=order.placed",
 	}
@@ -294,11 +299,12 @@ func testActions(w *world) {
 	second.ID, second.Actor = uuid.Must(uuid.NewV7()), "bob"
 	done := first
 	done.Events, done.Actor = 1000, "nobody"
-	for _, a := range []storage.Action{first, second, done} {
-		_, err := w.Store.RecordAction(w.Context(), storage.RecordActionParams{Action: a})
+	for _, a := range []eventstore.Action{first, second, done} {
+		_, err := parts.Of(w.Store).RecordAction(w.Context(),
+			eventstore.RecordActionParams{Action: a})
 		w.must(err)
 	}
-	list, err := w.Store.ListActions(w.Context(), storage.ListActionsParams{Limit: 5})
+	list, err := parts.Of(w.Store).ListActions(w.Context(), eventstore.ListActionsParams{Limit: 5})
 	w.must(err)
 	w.equal("actions", len(list.Actions), 2)
 	got := list.Actions[1]
@@ -313,21 +319,21 @@ func testActions(w *world) {
 func testListShards(w *world) {
 	relay, owned := w.join(time.Minute)
 	w.release(relay, owned[:1])
-	list, err := w.Store.ListShards(w.Context(), storage.ListShardsParams{})
+	list, err := parts.Of(w.Store).ListShards(w.Context(), eventstore.ListShardsParams{})
 	w.must(err)
 	w.equal("shards", len(list.Shards), Shards)
 	for _, s := range list.Shards {
-		want := storage.ShardStatus{Shard: s.Shard, Relay: relay, Alive: true}
+		want := eventstore.ShardStatus{Shard: s.Shard, Relay: relay, Alive: true}
 		if s.Shard == owned[0].Shard {
-			want = storage.ShardStatus{Shard: s.Shard}
+			want = eventstore.ShardStatus{Shard: s.Shard}
 		}
-		if slices.Contains(owned, storage.Ownership{Shard: s.Shard, Fence: s.Fence}) ||
+		if slices.Contains(owned, eventstore.Ownership{Shard: s.Shard, Fence: s.Fence}) ||
 			s.Shard == owned[0].Shard {
 			want.Fence = s.Fence
 		}
 		w.equal("a shard", s, want)
 	}
-	now, err := w.Store.Inspect(w.Context(), storage.InspectParams{Diagnose: true})
+	now, err := parts.Of(w.Store).Inspect(w.Context(), eventstore.InspectParams{Diagnose: true})
 	w.must(err)
 	w.equal("problems", now.Problems, []string(nil))
 	if now.Now.IsZero() {

@@ -9,13 +9,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -34,7 +38,7 @@ func contents(payload []byte, omitted int) string {
 	return fmt.Sprintf("%d bytes read and %d omitted", len(payload), omitted)
 }
 
-func contentsOf(items []storage.Item) (all []string) {
+func contentsOf(items []eventstore.Item) (all []string) {
 	for _, i := range items {
 		all = append(all, contents(i.Payload, i.Omitted))
 	}
@@ -51,44 +55,45 @@ func testOmittedPayloads(w *world) {
 	at, small := positions(all), len(all[0].Payload)
 	shard := at[0].Shard
 	relay, owned := w.join(time.Hour)
-	w.settle(storage.SettleParams{Relay: relay, Owned: owned, Retries: []storage.Retry{
+	w.settle(eventstore.SettleParams{Relay: relay, Owned: owned, Retries: []eventstore.Retry{
 		{Position: at[0]}, {Position: at[1]}, {Position: at[2], Delay: time.Hour},
 	}})
 
 	const limit = 10
 	maxBytes := limit * small
-	read, err := w.Store.Read(ctx, storage.ReadParams{
-		Shards: []storage.ShardRead{{Shard: shard, Limit: limit}}, MaxBytes: maxBytes,
+	read, err := parts.Of(w.Store).Read(ctx, eventstore.ReadParams{
+		Shards: []eventstore.ShardRead{{Shard: shard, Limit: limit}}, MaxBytes: maxBytes,
 	})
 	w.must(err)
 	w.equal("new events", contentsOf(read.Items), "[read omitted omitted]")
 
-	due, err := w.Store.ReadDue(ctx, storage.ReadDueParams{
-		Shards:   []storage.ShardRead{{Shard: shard, After: at[2].Seq, Limit: limit}},
+	due, err := parts.Of(w.Store).ReadDue(ctx, eventstore.ReadDueParams{
+		Shards:   []eventstore.ShardRead{{Shard: shard, After: at[2].Seq, Limit: limit}},
 		MaxBytes: maxBytes,
 	})
 	w.must(err)
 	w.equal("due events", slices.Sorted(slices.Values(contentsOf(due.Items))), "[omitted read]")
 
-	keys := []storage.KeyRead{{Shard: shard, Key: "k", To: at[2].Seq, Limit: limit}}
+	keys := []eventstore.KeyRead{{Shard: shard, Key: "k", To: at[2].Seq, Limit: limit}}
 	for bytes, want := range map[int]string{
 		maxBytes: "[read omitted omitted]", 0: "[omitted omitted omitted]",
 	} {
-		byKey, err := w.Store.ReadKeys(ctx, storage.ReadKeysParams{Keys: keys, MaxBytes: bytes})
+		byKey, err := parts.Of(w.Store).ReadKeys(ctx,
+			eventstore.ReadKeysParams{Keys: keys, MaxBytes: bytes})
 		w.must(err)
 		w.equal("the key's events", contentsOf(byKey.Items), want)
 	}
 
-	found, err := w.Store.FindEvents(ctx, storage.FindEventsParams{
-		State: storage.StatePending, Limit: limit, Payloads: true, MaxPayload: small,
+	found, err := parts.Of(w.Store).FindEvents(ctx, eventstore.FindEventsParams{
+		State: eventstore.StatePending, Limit: limit, Payloads: true, MaxPayload: small,
 	})
 	w.must(err)
 	for n, want := range []string{"read", "omitted", "read"} {
 		w.equal("a listed event", contents(found.Events[n].Payload, found.Events[n].Omitted), want)
 	}
 
-	w.settle(storage.SettleParams{Relay: relay, Owned: owned, Published: at[:1]})
-	loaded, err := w.Store.ReadPayloads(ctx, storage.ReadPayloadsParams{At: at[:2]})
+	w.settle(eventstore.SettleParams{Relay: relay, Owned: owned, Published: at[:1]})
+	loaded, err := parts.Of(w.Store).ReadPayloads(ctx, eventstore.ReadPayloadsParams{At: at[:2]})
 	w.must(err)
 	w.equal("loaded payloads", len(loaded.Payloads), 1)
 	w.equal("the loaded payload", loaded.Payloads[at[1]], all[1].Payload)
@@ -108,10 +113,12 @@ func (l *slowLink) carry(bytes int, err error) error {
 }
 
 // slowInbox is a store behind a slowLink. It hides the statements for lone messages.
-type slowInbox[Tx any] struct {
-	inbox.Store[Tx]
+type slowInbox struct {
+	*storetest.Store
 	slowLink
 }
+
+func (s *slowInbox) Parts() storage.Parts { return s.ReplacedBy(s) }
 
 func bytesOf(messages []inboxstore.DeadMessage) (bytes int) {
 	for _, d := range messages {
@@ -120,30 +127,30 @@ func bytesOf(messages []inboxstore.DeadMessage) (bytes int) {
 	return bytes
 }
 
-func (s *slowInbox[Tx]) ListDeadMessages(
+func (s *slowInbox) ListDeadMessages(
 	ctx context.Context, p inboxstore.ListDeadMessagesParams,
 ) (inboxstore.ListDeadMessagesResult, error) {
 	r, err := s.Store.ListDeadMessages(ctx, p)
 	return r, s.carry(bytesOf(r.Messages), err)
 }
 
-func (s *slowInbox[Tx]) ReadWaiting(
-	ctx context.Context, p inboxstore.ReadWaitingParams,
-) (inboxstore.ReadWaitingResult, error) {
+func (s *slowInbox) ReadWaiting(
+	ctx context.Context, p consumerstore.ReadWaitingParams,
+) (consumerstore.ReadWaitingResult, error) {
 	r, err := s.Store.ReadWaiting(ctx, p)
 	return r, s.carry(bytesOf(r.Messages), err)
 }
 
-func (s *slowInbox[Tx]) ReadHeld(
-	ctx context.Context, tx Tx, p inboxstore.ReadHeldParams,
-) (inboxstore.ReadHeldResult, error) {
+func (s *slowInbox) ReadHeld(
+	ctx context.Context, tx any, p consumerstore.ReadHeldParams,
+) (consumerstore.ReadHeldResult, error) {
 	r, err := s.Store.ReadHeld(ctx, tx, p)
 	return r, s.carry(bytesOf(r.Messages), err)
 }
 
-func (s *slowInbox[Tx]) ReadMessagePayloads(
-	ctx context.Context, p inboxstore.WaitingMessagesParams,
-) (inboxstore.ReadMessagePayloadsResult, error) {
+func (s *slowInbox) ReadMessagePayloads(
+	ctx context.Context, p consumerstore.WaitingMessagesParams,
+) (consumerstore.ReadMessagePayloadsResult, error) {
 	r, err := s.Store.ReadMessagePayloads(ctx, p)
 	bytes := 0
 	for _, payload := range r.Payloads {
@@ -160,7 +167,7 @@ func largeBody(key, name string) *outbox.Message {
 // slowReplica returns an inbox behind a slow link, which appends the names of the large messages
 // that it applies to a list.
 func (c *consuming[Tx]) slowReplica(applied *[]string) (*inbox.Inbox[Tx], *slowLink) {
-	store := &slowInbox[Tx]{Store: c.InboxHarness.Store}
+	store := &slowInbox{Store: storetest.Of(c.InboxHarness.Store)}
 	route := func(_ context.Context, _ Tx, m *outbox.Message) error {
 		if len(m.Payload) == megabyte {
 			*applied = append(*applied, strings.TrimSpace(string(m.Payload)))
@@ -168,7 +175,7 @@ func (c *consuming[Tx]) slowReplica(applied *[]string) (*inbox.Inbox[Tx], *slowL
 		return nil
 	}
 	routes := map[string]inbox.Route[Tx]{"thing.happened@1": route}
-	return inbox.New(consumer, store, routes), &store.slowLink
+	return inbox.New(consumer, storetest.Typed[Tx](store), routes), &store.slowLink
 }
 
 // expectOnSlowLink runs a replica's upkeep until it has applied the given large messages.
@@ -183,7 +190,7 @@ func (c *consuming[Tx]) expectOnSlowLink(want string) {
 }
 
 func (c *consuming[Tx]) testLargeWaitingMessages() {
-	w := c.waiter(inbox.Config{}, inboxstore.RetryConfig{})
+	w := c.waiter(inbox.Config{}, inbox.RetryConfig{})
 	w.deliver(6, body("k", "bad"), largeBody("k", "1"), largeBody("k", "2"), largeBody("k", "3"),
 		largeBody("k", "4"), largeBody("k", "5"))
 	c.retryNow()
@@ -198,12 +205,12 @@ func (c *consuming[Tx]) testLargeReplays() {
 func (c *consuming[Tx]) testLargeLoneMessages() {
 	replayed := largeBody("replayed", "1")
 	c.replayAll(replayed)
-	w := c.waiter(inbox.Config{}, inboxstore.RetryConfig{})
+	w := c.waiter(inbox.Config{}, inbox.RetryConfig{})
 	w.expect(string(replayed.Payload))
 
 	waiting, first := largeBody("waiting", "2"), body("waiting", "bad")
 	w.deliver(2, first, waiting)
-	_, err := c.InboxHarness.Store.DiscardDeadMessages(c.Context(),
+	_, err := parts.Of(c.InboxHarness.Store).Inbox.DiscardDeadMessages(c.Context(),
 		inboxstore.DiscardDeadMessagesParams{Consumer: consumer, IDs: []outbox.ID{first.ID}})
 	c.must(err)
 	w.expect(string(replayed.Payload) + " " + string(waiting.Payload))
@@ -212,7 +219,7 @@ func (c *consuming[Tx]) testLargeLoneMessages() {
 func (c *consuming[Tx]) testPollsReadNoPayloads() {
 	// One key has a replay that waits behind a failed one, and another key is blocked.
 	c.replayAll(body("replayed", "bad"), body("replayed", "small"), largeBody("replayed", "1"))
-	c.waiter(inbox.Config{}, inboxstore.RetryConfig{}).expect("")
+	c.waiter(inbox.Config{}, inbox.RetryConfig{}).expect("")
 	blocking := c.inbox(inbox.Config{MaxAttempts: 1, OnFailure: inbox.PolicyBlock},
 		failing[Tx](errNoStock))
 	_, err := blocking.Handle(c.Context(), largeBody("blocked", "2"))
@@ -223,8 +230,8 @@ func (c *consuming[Tx]) testPollsReadNoPayloads() {
 	c.must(replica.Upkeep(c.Context()))
 	c.equal("bytes of payloads", link.bytes.Load(), 0)
 
-	r, err := c.InboxHarness.Store.ReadWaiting(c.Context(),
-		inboxstore.ReadWaitingParams{Consumer: consumer, Limit: 10})
+	r, err := parts.Of(c.InboxHarness.Store).Inbox.ReadWaiting(c.Context(),
+		consumerstore.ReadWaitingParams{Consumer: consumer, Limit: 10})
 	c.must(err)
 	c.equal("messages that the search for replays returns", len(r.Messages), 2)
 }
@@ -235,7 +242,9 @@ type slowJobs struct {
 	link *slowLink
 }
 
-func (s slowJobs) JobStore() jobstore.DB { return slowJobDB{s.Store.JobStore(), s.link} }
+func (s slowJobs) Parts() storage.Parts {
+	return storetest.WithJobs(s.Store, slowJobDB{parts.Of(s.Store).Jobs, s.link})
+}
 
 type slowJobDB struct {
 	jobstore.DB
@@ -297,7 +306,7 @@ var jobPayloads = jobTests{
 		w.enqueueLarge("", megabyte)
 		for maxPayload, want := range map[int]int{0: 1, megabyte / 2: 0} {
 			var megabytes []int
-			f := jobstore.Filter{Payloads: true, MaxPayload: maxPayload}
+			f := jobs.Filter{Payloads: true, MaxPayload: maxPayload}
 			for j, err := range jobs.OperatorOf(slowJobs{w.store, new(slowLink)}).List(w.ctx, f) {
 				w.must(err)
 				megabytes = append(megabytes, len(j.Args)/megabyte)

@@ -13,10 +13,11 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -146,7 +147,7 @@ func (c *consuming[Tx]) testCleanedErrors() {
 
 func (c *consuming[Tx]) testCleanedWaitingErrors() {
 	w := &waiter[Tx]{c: c, Inbox: c.refuser(inbox.Config{}, new(logBuffer))}
-	w.retrier = inbox.NewRetrier(w, inboxstore.RetryConfig{Attempt: func(
+	w.retrier = inbox.NewRetrier(w, inbox.RetryConfig{Attempt: func(
 		_ context.Context, m *outbox.Message, _ int,
 	) (inbox.Outcome, time.Duration, error) {
 		return inbox.OutcomeFailed, time.Hour, fmt.Errorf("a wrapper refused %s", m.Payload)

@@ -13,10 +13,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -295,6 +296,9 @@ func testRolledBack(w *world) {
 	w.enqueue(outboxtest.Event{Entity: "always", N: 1})
 	messages := w.wait(recording, 1)
 	w.equal("published", messages[0].Key, "always")
-	isRolledBack := func(i storage.Item) bool { return i.Key == "never" }
+	isRolledBack := func(i eventstore.Item) bool { return i.Key == "never" }
 	w.equal("the rolled back event is pending", slices.ContainsFunc(w.all(), isRolledBack), false)
 }
+package storesuite
+
+func storedNumber(m storage.Message) int { return number(new(consumerstore.MessageOf(m))) }

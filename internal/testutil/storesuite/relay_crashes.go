@@ -8,21 +8,25 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
 // severed is a store that can cut its relay off: from then on no call has an effect, as if the
 // relay's process had ended. The calls return that the relay is fenced off, so that it ends soon.
 type severed struct {
-	storage.Store
+	*storetest.Store
 	cut atomic.Bool
 
 	mu    sync.Mutex // held during a renewal, so that none comes after the last one
 	relay storage.ID
 }
+
+func (s *severed) Parts() storage.Parts { return s.ReplacedBy(s) }
 
 // sever cuts the relay off and ends its lease. Further calls have no effect.
 func (s *severed) sever() {
@@ -32,55 +36,67 @@ func (s *severed) sever() {
 		return
 	}
 	_, _ = s.Store.Renew(context.Background(),
-		storage.RenewParams{Relay: s.relay, Lease: time.Microsecond})
+		eventstore.RenewParams{Relay: s.relay, Lease: time.Microsecond})
 }
 
 var errSevered = errors.New("outboxtest: severed")
 
-func (s *severed) Join(ctx context.Context, p storage.JoinParams) (storage.JoinResult, error) {
+func (s *severed) Join(
+	ctx context.Context, p eventstore.JoinParams,
+) (eventstore.JoinResult, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.relay = p.Relay
-	return unlessSevered(s, func() (storage.JoinResult, error) { return s.Store.Join(ctx, p) })
+	return unlessSevered(s, func() (eventstore.JoinResult, error) { return s.Store.Join(ctx, p) })
 }
 
-func (s *severed) Renew(ctx context.Context, p storage.RenewParams) (storage.RenewResult, error) {
+func (s *severed) Renew(
+	ctx context.Context, p eventstore.RenewParams,
+) (eventstore.RenewResult, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return unlessSevered(s, func() (storage.RenewResult, error) { return s.Store.Renew(ctx, p) })
+	return unlessSevered(s, func() (eventstore.RenewResult, error) { return s.Store.Renew(ctx, p) })
 }
 
-func (s *severed) Take(ctx context.Context, p storage.TakeParams) (storage.TakeResult, error) {
-	return unlessSevered(s, func() (storage.TakeResult, error) { return s.Store.Take(ctx, p) })
+func (s *severed) Take(
+	ctx context.Context, p eventstore.TakeParams,
+) (eventstore.TakeResult, error) {
+	return unlessSevered(s, func() (eventstore.TakeResult, error) { return s.Store.Take(ctx, p) })
 }
 
 func (s *severed) Release(
-	ctx context.Context, p storage.ReleaseParams,
-) (storage.ReleaseResult, error) {
+	ctx context.Context, p eventstore.ReleaseParams,
+) (eventstore.ReleaseResult, error) {
 	return unlessSevered(s,
-		func() (storage.ReleaseResult, error) { return s.Store.Release(ctx, p) })
+		func() (eventstore.ReleaseResult, error) { return s.Store.Release(ctx, p) })
 }
 
-func (s *severed) Leave(ctx context.Context, p storage.LeaveParams) (storage.LeaveResult, error) {
-	return unlessSevered(s, func() (storage.LeaveResult, error) { return s.Store.Leave(ctx, p) })
+func (s *severed) Leave(
+	ctx context.Context, p eventstore.LeaveParams,
+) (eventstore.LeaveResult, error) {
+	return unlessSevered(s, func() (eventstore.LeaveResult, error) { return s.Store.Leave(ctx, p) })
 }
 
 func (s *severed) Settle(
-	ctx context.Context, p storage.SettleParams,
-) (storage.SettleResult, error) {
+	ctx context.Context, p eventstore.SettleParams,
+) (eventstore.SettleResult, error) {
 	if s.cut.Load() {
-		return storage.SettleResult{}, nil
+		return eventstore.SettleResult{}, nil
 	}
 	return s.Store.Settle(ctx, p)
 }
 
-func (s *severed) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
-	return unlessSevered(s, func() (storage.ReadResult, error) { return s.Store.Read(ctx, p) })
+func (s *severed) Read(
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
+	return unlessSevered(s, func() (eventstore.ReadResult, error) { return s.Store.Read(ctx, p) })
 }
 
-func (s *severed) Check(ctx context.Context, p storage.CheckParams) (storage.CheckResult, error) {
+func (s *severed) Check(
+	ctx context.Context, p eventstore.CheckParams,
+) (eventstore.CheckResult, error) {
 	if s.cut.Load() {
-		return storage.CheckResult{}, storage.ErrLeaseLost
+		return eventstore.CheckResult{}, eventstore.ErrLeaseLost
 	}
 	return s.Store.Check(ctx, p)
 }
@@ -94,7 +110,7 @@ func unlessSevered[T any](s *severed, f func() (T, error)) (T, error) {
 }
 
 func testVanished(w *world) {
-	first := &severed{Store: w.Store}
+	first := &severed{Store: storetest.Of(w.Store)}
 	recording := &outboxtest.RecordingPublisher{}
 	c := config()
 	// The relay that is cut off cannot drain.
@@ -133,7 +149,7 @@ func testStalled(w *world) {
 	eventually.True(w, "the lease ends", func() bool {
 		return len(w.take(heir, Shards, nil)) == Shards
 	})
-	n := w.settle(storage.SettleParams{Relay: stalled, Owned: owned, Published: at})
+	n := w.settle(eventstore.SettleParams{Relay: stalled, Owned: owned, Published: at})
 	w.equal("settled by the stalled relay", n, 0)
 	w.equal("pending", len(w.all()), 1)
 }
@@ -150,7 +166,7 @@ func testPoison(w *world) {
 		if lives > 10 {
 			w.Fatal("the event has ended 10 relays and is not dead")
 		}
-		mortal := &severed{Store: w.Store}
+		mortal := &severed{Store: storetest.Of(w.Store)}
 		dying := faultIf(recording, outboxtest.Hang, func(m *outbox.Message) bool {
 			if m.Key == "poison" && number(m) == 1 {
 				mortal.sever()
@@ -170,7 +186,7 @@ func testPoison(w *world) {
 	letters := w.deadLetters(10)
 	w.equal("dead letters", len(letters), 1)
 	w.equal("the dead", fmt.Sprint(
-		letters[0].Key, " ", number(&letters[0].Message), " ", letters[0].Attempts,
+		letters[0].Key, " ", storedNumber(letters[0].Message), " ", letters[0].Attempts,
 	), "poison 1 3")
 }
 

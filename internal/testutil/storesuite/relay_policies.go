@@ -7,9 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -110,7 +112,7 @@ func testStrict(w *world) {
 		StrictEvent{Entity: "a", N: 3}, StrictEvent{Entity: "b", N: 10})
 	w.wait(&r.RecordingPublisher, 1)
 	letter := w.blocking()
-	w.equal("its number", number(&letter.Message), 1)
+	w.equal("its number", storedNumber(letter.Message), 1)
 	eventually.Equal(w, "the key is held", func() int { return relay.Stats().Held }, 1)
 	w.enqueue(StrictEvent{Entity: "a", N: 4}, StrictEvent{Entity: "b", N: 11})
 	w.equal("published", numbers(w.wait(&r.RecordingPublisher, 2), "a"), []int64(nil))
@@ -120,7 +122,7 @@ func testStrict(w *world) {
 	w.equal("published after the replay",
 		numbers(w.wait(&r.RecordingPublisher, 4), "a"), []int64{1, 2})
 	letter = w.blocking()
-	w.equal("the number of the next one", number(&letter.Message), 3)
+	w.equal("the number of the next one", storedNumber(letter.Message), 3)
 	done, err := w.Store.DiscardDeadLetters(w.Context(),
 		storage.DiscardDeadLettersParams{IDs: []storage.ID{letter.ID}})
 	w.must(err)
@@ -252,7 +254,8 @@ func testDelayedOrder(w *world) {
 	}
 	w.must(tx.Commit(w.Context()))
 	eventually.True(w, "all are due", func() bool {
-		moved, err := w.outbox.EnqueueDue(w.Context(), storage.EnqueueDueParams{Limit: 7})
+		moved, err := parts.Of(w.outbox).EnqueueDue(w.Context(),
+			eventstore.EnqueueDueParams{Limit: 7})
 		w.must(err)
 		return moved.Enqueued == 0 && len(w.all()) == n
 	})

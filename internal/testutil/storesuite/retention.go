@@ -7,8 +7,11 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -47,16 +50,17 @@ func (w *world) publish(from, to int64) {
 func testFindPublished(w *world) {
 	w.publish(1, 5)
 	w.enqueue(outboxtest.Event{Entity: "b", N: 6})
-	w.equal("published", w.found(storage.StatePublished, storage.Filter{}), []int64{1, 2, 3, 4, 5})
+	w.equal("published", w.found(eventstore.StatePublished, storage.Filter{}),
+		[]int64{1, 2, 3, 4, 5})
 	var at []time.Time
-	p := storage.FindEventsParams{State: storage.StatePublished, Limit: 2, Payloads: true}
+	p := eventstore.FindEventsParams{State: eventstore.StatePublished, Limit: 2, Payloads: true}
 	for {
 		page := w.find(p)
 		if len(page.Events) == 0 {
 			break
 		}
 		for _, e := range page.Events {
-			w.equal("number", number(&e.Message), len(at)+1)
+			w.equal("number", storedNumber(e.Message), len(at)+1)
 			at = append(at, e.At)
 		}
 		p.After = page.End(p.After)
@@ -75,23 +79,23 @@ func testFindPublished(w *world) {
 		{"an error", storage.Filter{Error: "x"}, nil},
 		{"parts of an error", storage.Filter{ErrorParts: []string{"x"}}, nil},
 	} {
-		w.equal(test.name, w.found(storage.StatePublished, test.f), test.want)
+		w.equal(test.name, w.found(eventstore.StatePublished, test.f), test.want)
 	}
 }
 
 func testRepublish(w *world) {
 	w.publish(1, 4)
-	republish := func(replay storage.ID, events ...storage.EventStatus) int {
-		p := storage.RepublishEventsParams{Consumer: "inventory"}
+	republish := func(replay storage.ID, events ...eventstore.EventStatus) int {
+		p := eventstore.RepublishEventsParams{Consumer: "inventory"}
 		for _, e := range events {
 			p.Events = append(p.Events,
-				storage.RepublishedEvent{Position: e.Position, At: e.At, ReplayID: replay})
+				eventstore.RepublishedEvent{Position: e.Position, At: e.At, ReplayID: replay})
 		}
-		r, err := w.Store.RepublishEvents(context.WithoutCancel(w.Context()), p)
+		r, err := parts.Of(w.Store).RepublishEvents(context.WithoutCancel(w.Context()), p)
 		w.must(err)
 		return r.Enqueued
 	}
-	all := w.find(storage.FindEventsParams{State: storage.StatePublished, Limit: 9}).Events
+	all := w.find(eventstore.FindEventsParams{State: eventstore.StatePublished, Limit: 9}).Events
 	gone := all[0]
 	gone.Event = uuid.New()
 	w.equal("enqueued", republish(uuid.Nil, all[1], all[2], all[3], gone), 3)
@@ -103,21 +107,21 @@ func testRepublish(w *world) {
 	replay := uuid.New()
 	w.equal("enqueued", republish(replay, all[0]), 1)
 	w.equal("the replay", w.publishAll()[0].ReplayID, replay)
-	w.equal("published events", w.found(storage.StatePublished, storage.Filter{}),
+	w.equal("published events", w.found(eventstore.StatePublished, storage.Filter{}),
 		[]int64{1, 2, 3, 4})
 }
 
 // testRepublishedDead has the broker refuse an event that is published again for two consumers.
 func testRepublishedDead(w *world) {
 	w.publish(1, 1)
-	e := w.find(storage.FindEventsParams{State: storage.StatePublished, Limit: 9}).Events[0]
+	e := w.find(eventstore.FindEventsParams{State: eventstore.StatePublished, Limit: 9}).Events[0]
 	var broker refusing
 	broker.number.Store(1)
 	want := []string{"billing", "inventory"}
 	for _, consumer := range want {
-		again := []storage.RepublishedEvent{{Position: e.Position, At: e.At}}
-		_, err := w.Store.RepublishEvents(w.Context(),
-			storage.RepublishEventsParams{Consumer: consumer, Events: again})
+		again := []eventstore.RepublishedEvent{{Position: e.Position, At: e.At}}
+		_, err := parts.Of(w.Store).RepublishEvents(w.Context(),
+			eventstore.RepublishEventsParams{Consumer: consumer, Events: again})
 		w.must(err)
 		relay, err := outbox.NewRelay(w.Store, broker.publisher(), outbox.Config{})
 		w.must(err)
@@ -136,11 +140,11 @@ func testRepublishedDead(w *world) {
 
 func testPurgePublished(w *world) {
 	w.publish(1, 5)
-	all := w.find(storage.FindEventsParams{State: storage.StatePublished, Limit: 9}).Events
-	p := storage.PurgeParams{What: storage.PurgePublished, Before: all[4].At, Limit: 3}
+	all := w.find(eventstore.FindEventsParams{State: eventstore.StatePublished, Limit: 9}).Events
+	p := eventstore.PurgeParams{What: eventstore.PurgePublished, Before: all[4].At, Limit: 3}
 	count := p
 	count.CountOnly = true
 	w.equal("to be purged", w.purge(count), 4)
 	w.equal("purged", fmt.Sprint(w.purge(p), w.purge(p), w.purge(p)), "3 1 0")
-	w.equal("left", w.found(storage.StatePublished, storage.Filter{}), []int64{5})
+	w.equal("left", w.found(eventstore.StatePublished, storage.Filter{}), []int64{5})
 }

@@ -8,10 +8,13 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Tx is a business transaction of the store under test.
@@ -24,7 +27,6 @@ type Tx interface {
 
 // Store is the interface of a generated store.
 type Store interface {
-	storage.Store
 	storage.Operator
 }
 
@@ -37,7 +39,7 @@ type Harness struct {
 // Shards is the number of shards that a Harness must have.
 const Shards = 16
 
-// TestStore tests an implementation of storage.Store and storage.Operator, alone and with relays
+// TestStore tests an implementation of storage.Store and eventstore.Operator, alone and with relays
 // that publish singly and in batches. It calls open for each subtest, which may register clean-ups
 // with t.
 func TestStore(t *testing.T, open func(t *testing.T) Harness) {
@@ -129,7 +131,7 @@ func (w *world) enqueueIn(tx Tx, e outbox.Event, opts ...outbox.EnqueueOption) o
 }
 
 // join registers a relay that owns all free shards.
-func (w *world) join(lease time.Duration) (storage.ID, []storage.Ownership) {
+func (w *world) join(lease time.Duration) (storage.ID, []eventstore.Ownership) {
 	w.Helper()
 	relay := w.register(lease)
 	return relay, w.take(relay, Shards, nil)
@@ -138,22 +140,24 @@ func (w *world) join(lease time.Duration) (storage.ID, []storage.Ownership) {
 func (w *world) register(lease time.Duration) storage.ID {
 	w.Helper()
 	relay := uuid.New()
-	_, err := w.outbox.Join(w.Context(), storage.JoinParams{Relay: relay, Lease: lease})
+	_, err := parts.Of(w.outbox).Join(w.Context(),
+		eventstore.JoinParams{Relay: relay, Lease: lease})
 	w.must(err)
 	return relay
 }
 
-func (w *world) take(relay storage.ID, n int, held []storage.Ownership) []storage.Ownership {
+func (w *world) take(relay storage.ID, n int, held []eventstore.Ownership) []eventstore.Ownership {
 	w.Helper()
-	taken, err := w.outbox.Take(w.Context(), storage.TakeParams{Relay: relay, Max: n, Held: held})
+	taken, err := parts.Of(w.outbox).Take(w.Context(),
+		eventstore.TakeParams{Relay: relay, Max: n, Held: held})
 	w.must(err)
 	return taken.Owned
 }
 
 // settle returns how many events were changed.
-func (w *world) settle(p storage.SettleParams) int {
+func (w *world) settle(p eventstore.SettleParams) int {
 	w.Helper()
-	changed, err := w.outbox.Settle(w.Context(), p)
+	changed, err := parts.Of(w.outbox).Settle(w.Context(), p)
 	w.must(err)
 	return changed.Total()
 }
@@ -173,41 +177,42 @@ func (w *world) replay(ids ...storage.ID) int {
 }
 
 // all reads all events, as a relay does that has just joined.
-func (w *world) all() []storage.Item {
+func (w *world) all() []eventstore.Item {
 	w.Helper()
 	return w.read(nil)
 }
 
 // read returns the events that are not known, all with their payloads.
-func (w *world) read(known []int64) []storage.Item {
+func (w *world) read(known []int64) []eventstore.Item {
 	w.Helper()
-	p := storage.ReadParams{Known: known, MaxBytes: 1 << 30}
+	p := eventstore.ReadParams{Known: known, MaxBytes: 1 << 30}
 	for i := range Shards {
-		p.Shards = append(p.Shards, storage.ShardRead{Shard: int32(i), Limit: 100_000})
+		p.Shards = append(p.Shards, eventstore.ShardRead{Shard: int32(i), Limit: 100_000})
 	}
-	result, err := w.outbox.Read(w.Context(), p)
+	result, err := parts.Of(w.outbox).Read(w.Context(), p)
 	w.must(err)
 	return w.withPayloads(result.Items)
 }
 
-func (w *world) due() []storage.Item {
+func (w *world) due() []eventstore.Item {
 	w.Helper()
-	var p storage.ReadDueParams
+	var p eventstore.ReadDueParams
 	for i := range Shards {
-		p.Shards = append(p.Shards, storage.ShardRead{Shard: int32(i), After: 1 << 60, Limit: 100})
+		p.Shards = append(p.Shards,
+			eventstore.ShardRead{Shard: int32(i), After: 1 << 60, Limit: 100})
 	}
-	result, err := w.outbox.ReadDue(w.Context(), p)
+	result, err := parts.Of(w.outbox).ReadDue(w.Context(), p)
 	w.must(err)
 	return w.withPayloads(result.Items)
 }
 
 // withPayloads adds the payloads that a read has left out.
-func (w *world) withPayloads(items []storage.Item) []storage.Item {
+func (w *world) withPayloads(items []eventstore.Item) []eventstore.Item {
 	w.Helper()
 	for n, i := range items {
 		if i.Omitted > 0 {
-			p := storage.ReadPayloadsParams{At: []storage.Position{i.Position}}
-			loaded, err := w.outbox.ReadPayloads(w.Context(), p)
+			p := eventstore.ReadPayloadsParams{At: []storage.Position{i.Position}}
+			loaded, err := parts.Of(w.outbox).ReadPayloads(w.Context(), p)
 			w.must(err)
 			items[n].Payload, items[n].Omitted = loaded.Payloads[i.Position], 0
 		}
@@ -226,12 +231,12 @@ func (w *world) equal(what string, got, want any) {
 // database and not the relay's clock, so that no test has to be faster than a lease.
 func (w *world) expire(relay storage.ID) {
 	w.Helper()
-	_, err := w.outbox.Renew(w.Context(),
-		storage.RenewParams{Relay: relay, Lease: time.Microsecond})
+	_, err := parts.Of(w.outbox).Renew(w.Context(),
+		eventstore.RenewParams{Relay: relay, Lease: time.Microsecond})
 	w.must(err)
 }
 
-func positions(items []storage.Item) []storage.Position {
+func positions(items []eventstore.Item) []storage.Position {
 	out := make([]storage.Position, len(items))
 	for i := range items {
 		out[i] = items[i].Position
@@ -269,10 +274,10 @@ func testMembership(w *world) {
 	w.equal("shards of the first", len(owned), Shards)
 	second, none := w.join(time.Minute)
 	w.equal("shards of the second", len(none), 0)
-	counts, err := w.Store.Renew(w.Context(),
-		storage.RenewParams{Relay: second, Lease: time.Minute})
+	counts, err := parts.Of(w.Store).Renew(w.Context(),
+		eventstore.RenewParams{Relay: second, Lease: time.Minute})
 	w.must(err)
-	w.equal("counts", counts, storage.RenewResult{Relays: 2, Shards: Shards})
+	w.equal("counts", counts, eventstore.RenewResult{Relays: 2, Shards: Shards})
 	w.release(first, owned[:3])
 	taken := w.take(second, 2, nil)
 	w.equal("taken", len(taken), 2)
@@ -282,14 +287,15 @@ func testMembership(w *world) {
 		}
 	}
 	w.release(first, taken) // not the first's
-	_, err = w.Store.Leave(w.Context(), storage.LeaveParams{Relay: first})
+	_, err = parts.Of(w.Store).Leave(w.Context(), eventstore.LeaveParams{Relay: first})
 	w.must(err)
 	w.equal("the rest", len(w.take(second, Shards, taken)), Shards-2)
 }
 
-func (w *world) release(relay storage.ID, owned []storage.Ownership) {
+func (w *world) release(relay storage.ID, owned []eventstore.Ownership) {
 	w.Helper()
-	_, err := w.Store.Release(w.Context(), storage.ReleaseParams{Relay: relay, Owned: owned})
+	_, err := parts.Of(w.Store).Release(w.Context(),
+		eventstore.ReleaseParams{Relay: relay, Owned: owned})
 	w.must(err)
 }
 
@@ -298,7 +304,7 @@ func testExpiry(w *world) {
 	w.equal("shards", len(owned), Shards)
 	w.expire(gone)
 	heir := w.register(time.Minute)
-	var taken []storage.Ownership
+	var taken []eventstore.Ownership
 	eventually.True(w, "the lease ends", func() bool {
 		taken = w.take(heir, Shards, nil)
 		return len(taken) > 0
@@ -309,8 +315,9 @@ func testExpiry(w *world) {
 			w.Fatalf("got %+v, want fence 2 and suspicion", o)
 		}
 	}
-	_, err := w.Store.Renew(w.Context(), storage.RenewParams{Relay: gone, Lease: time.Minute})
-	if err != storage.ErrLeaseLost {
+	_, err := parts.Of(w.Store).Renew(w.Context(),
+		eventstore.RenewParams{Relay: gone, Lease: time.Minute})
+	if err != eventstore.ErrLeaseLost {
 		w.Fatalf("renewing an expired lease: got %v, want ErrLeaseLost", err)
 	}
 }

@@ -5,52 +5,54 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // shardLoss is a way in which a relay comes to settle events of a shard that is not its own.
 type shardLoss struct {
 	// lose takes the shard p.Owned[i] from p.Relay. The heir is another live relay.
-	lose func(w *world, p *storage.SettleParams, i int, heir storage.ID)
+	lose func(w *world, p *eventstore.SettleParams, i int, heir storage.ID)
 	// losesAll says that the relay loses its other shards too.
 	losesAll bool
 }
 
 var shardLosses = map[string]shardLoss{
-	"the shard is free": {lose: func(w *world, p *storage.SettleParams, i int, _ storage.ID) {
+	"the shard is free": {lose: func(w *world, p *eventstore.SettleParams, i int, _ storage.ID) {
 		w.release(p.Relay, p.Owned[i:i+1])
 	}},
 	"another relay has the shard": {
-		lose: func(w *world, p *storage.SettleParams, i int, heir storage.ID) {
+		lose: func(w *world, p *eventstore.SettleParams, i int, heir storage.ID) {
 			w.release(p.Relay, p.Owned[i:i+1])
 			w.equal("shards of the heir", len(w.take(heir, Shards, nil)), 1)
 		},
 	},
 	"the relay has the shard again, with a new fence": {
-		lose: func(w *world, p *storage.SettleParams, i int, _ storage.ID) {
+		lose: func(w *world, p *eventstore.SettleParams, i int, _ storage.ID) {
 			w.release(p.Relay, p.Owned[i:i+1])
 			others := slices.Delete(slices.Clone(p.Owned), i, i+1)
 			w.equal("shards taken again", len(w.take(p.Relay, Shards, others)), 1)
 		},
 	},
 	"the settle has no fence for the shard": {
-		lose: func(_ *world, p *storage.SettleParams, i int, _ storage.ID) {
+		lose: func(_ *world, p *eventstore.SettleParams, i int, _ storage.ID) {
 			p.Owned = slices.Delete(p.Owned, i, i+1)
 		},
 	},
 	"the settle has no fences": {
-		lose:     func(_ *world, p *storage.SettleParams, _ int, _ storage.ID) { p.Owned = nil },
+		lose:     func(_ *world, p *eventstore.SettleParams, _ int, _ storage.ID) { p.Owned = nil },
 		losesAll: true,
 	},
 	"the settle has the fences of another relay": {
-		lose: func(_ *world, p *storage.SettleParams, _ int, heir storage.ID) {
+		lose: func(_ *world, p *eventstore.SettleParams, _ int, heir storage.ID) {
 			p.Relay = heir
 		},
 		losesAll: true,
 	},
 	"the lease has expired": {
-		lose: func(w *world, p *storage.SettleParams, _ int, heir storage.ID) {
+		lose: func(w *world, p *eventstore.SettleParams, _ int, heir storage.ID) {
 			w.expire(p.Relay)
 			eventually.True(w, "the lease ends",
 				func() bool { return len(w.take(heir, Shards, nil)) > 0 })
@@ -81,8 +83,8 @@ func (w *world) settleAfterLoss(name string, kinds []string, loss shardLoss, los
 	relay, owned := w.join(time.Hour)
 	w.equal("shards", len(owned), Shards)
 	heir := w.register(time.Hour)
-	p := storage.SettleParams{Relay: relay, Owned: owned}
-	isLost := func(o storage.Ownership) bool { return o.Shard == lostShard }
+	p := eventstore.SettleParams{Relay: relay, Owned: owned}
+	isLost := func(o eventstore.Ownership) bool { return o.Shard == lostShard }
 	loss.lose(w, &p, slices.IndexFunc(owned, isLost), heir)
 
 	want, stillOwned := map[storage.ID]string{}, 0
@@ -97,7 +99,7 @@ func (w *world) settleAfterLoss(name string, kinds []string, loss shardLoss, los
 	w.wantSettled(name, p, settledOfEachKind(stillOwned/len(kinds)), want)
 
 	for _, id := range []storage.ID{relay, heir} {
-		_, err := w.Store.Leave(w.Context(), storage.LeaveParams{Relay: id})
+		_, err := parts.Of(w.Store).Leave(w.Context(), eventstore.LeaveParams{Relay: id})
 		w.must(err)
 	}
 }

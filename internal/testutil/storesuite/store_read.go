@@ -5,9 +5,12 @@ import (
 	"strings"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -88,8 +91,8 @@ func testReadBounds(w *world) {
 		}
 	}
 	w.equal("without the known", len(w.read([]int64{all[0].Seq, all[19].Seq})), 18)
-	some, err := w.Store.Read(w.Context(), storage.ReadParams{
-		Shards: []storage.ShardRead{{Shard: all[0].Shard, After: all[4].Seq, Limit: 3}},
+	some, err := parts.Of(w.Store).Read(w.Context(), eventstore.ReadParams{
+		Shards: []eventstore.ShardRead{{Shard: all[0].Shard, After: all[4].Seq, Limit: 3}},
 		Known:  []int64{all[6].Seq}, MaxBytes: 1 << 30,
 		Buffer: w.all()[:0], // the items of an earlier read must not appear in the result
 	})
@@ -102,18 +105,18 @@ func testReadKeys(w *world) {
 	w.enqueueMany(30, func(i int) outbox.Event {
 		return outboxtest.Event{Entity: fmt.Sprint("key ", i%3), N: int64(i)}
 	})
-	var p storage.ReadKeysParams
+	var p eventstore.ReadKeysParams
 	want := map[string][]storage.Position{}
 	for _, m := range w.all() {
 		want[m.Key] = append(want[m.Key], m.Position)
 	}
 	for _, key := range []string{"key 2", "key 0"} {
 		all := want[key]
-		p.Keys = append(p.Keys, storage.KeyRead{
+		p.Keys = append(p.Keys, eventstore.KeyRead{
 			Shard: all[0].Shard, Key: key, From: all[1].Seq, To: all[8].Seq, Limit: 5,
 		})
 	}
-	got, err := w.Store.ReadKeys(w.Context(), p)
+	got, err := parts.Of(w.Store).ReadKeys(w.Context(), p)
 	w.must(err)
 	w.equal("events", positions(got.Items), append(want["key 2"][1:6:6], want["key 0"][1:6]...))
 }
@@ -125,12 +128,12 @@ func testWatermark(w *world) {
 	w.enqueueIn(tx, outboxtest.Event{Entity: "late"})
 	w.enqueue(outboxtest.Event{Entity: "early"})
 	seen := w.all()[0].Seq
-	var at storage.WatermarkResult
+	var at eventstore.WatermarkResult
 	ask := func() {
 		w.Helper()
 		var err error
-		at, err = w.Store.Watermark(w.Context(),
-			storage.WatermarkParams{Seen: seen, State: at.State})
+		at, err = parts.Of(w.Store).Watermark(w.Context(),
+			eventstore.WatermarkParams{Seen: seen, State: at.State})
 		w.must(err)
 	}
 	highest, announced := int64(0), int64(1<<60)

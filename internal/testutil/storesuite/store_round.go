@@ -7,9 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/members"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -26,33 +28,33 @@ func daysUntil(at time.Time) int {
 
 // settleKind adds an event to one of a settle's lists. It derives the event's attempts, error and
 // delay from n, and returns how describeEvents then describes the event.
-type settleKind func(p *storage.SettleParams, at storage.Position, n int32) (want string)
+type settleKind func(p *eventstore.SettleParams, at storage.Position, n int32) (want string)
 
-// settleKinds has a case for each list of storage.SettleParams.
+// settleKinds has a case for each list of eventstore.SettleParams.
 var settleKinds = map[string]settleKind{
-	"Published": func(p *storage.SettleParams, at storage.Position, _ int32) string {
+	"Published": func(p *eventstore.SettleParams, at storage.Position, _ int32) string {
 		p.Published = append(p.Published, at)
 		return publishedEvent
 	},
-	"Retries": func(p *storage.SettleParams, at storage.Position, n int32) string {
-		r := storage.Retry{
+	"Retries": func(p *eventstore.SettleParams, at storage.Position, n int32) string {
+		r := eventstore.Retry{
 			Position: at, Attempts: n, Interrupted: n%2 == 0,
 			Delay: time.Duration(n) * wholeDay, Error: fmt.Sprint("error ", n),
 		}
 		p.Retries = append(p.Retries, r)
 		return describePending(n, r.Error, int(n), r.Interrupted)
 	},
-	"DeadLetters": func(p *storage.SettleParams, at storage.Position, n int32) string {
-		d := storage.DeadLetterMove{Position: at, Attempts: n, Error: fmt.Sprint("error ", n)}
+	"DeadLetters": func(p *eventstore.SettleParams, at storage.Position, n int32) string {
+		d := eventstore.DeadLetterMove{Position: at, Attempts: n, Error: fmt.Sprint("error ", n)}
 		p.DeadLetters = append(p.DeadLetters, d)
 		return describeDead(n, d.Error, false)
 	},
-	"Blocking": func(p *storage.SettleParams, at storage.Position, n int32) string {
-		d := storage.DeadLetterMove{Position: at, Attempts: n, Error: fmt.Sprint("error ", n)}
+	"Blocking": func(p *eventstore.SettleParams, at storage.Position, n int32) string {
+		d := eventstore.DeadLetterMove{Position: at, Attempts: n, Error: fmt.Sprint("error ", n)}
 		p.Blocking = append(p.Blocking, d)
 		return describeDead(n, d.Error, true)
 	},
-	"Discarded": func(p *storage.SettleParams, at storage.Position, _ int32) string {
+	"Discarded": func(p *eventstore.SettleParams, at storage.Position, _ int32) string {
 		p.Discarded = append(p.Discarded, at)
 		return ""
 	},
@@ -74,15 +76,17 @@ func describeDead(attempts int32, text string, isBlocking bool) string {
 // settleKindNames returns the names of settleKinds, after checking that none is missing.
 func (w *world) settleKindNames() []string {
 	w.Helper()
-	members.Cover(w.T, members.Fields[storage.SettleParams](), settleKinds, map[string]string{
+	members.Cover(w.T, members.Fields[eventstore.SettleParams](), settleKinds, map[string]string{
 		"Relay": "it is part of the fence", "Owned": "it is part of the fence",
 	})
 	return slices.Sorted(maps.Keys(settleKinds))
 }
 
 // settledOfEachKind returns the result of a settle that has changed n events of each list.
-func settledOfEachKind(n int) storage.SettleResult {
-	return storage.SettleResult{Published: n, Retries: n, DeadLetters: n, Blocking: n, Discarded: n}
+func settledOfEachKind(n int) eventstore.SettleResult {
+	return eventstore.SettleResult{
+		Published: n, Retries: n, DeadLetters: n, Blocking: n, Discarded: n,
+	}
 }
 
 // enqueueKeys commits an event for each key, and returns the events' positions in that order.
@@ -111,8 +115,8 @@ func (w *world) describeEvents(ids []storage.ID) map[storage.ID]string {
 	for _, item := range w.all() {
 		isInterrupted[item.ID] = item.Interrupted
 	}
-	find := func(state storage.State) []storage.EventStatus {
-		found, err := w.Store.FindEvents(w.Context(), storage.FindEventsParams{
+	find := func(state eventstore.State) []eventstore.EventStatus {
+		found, err := parts.Of(w.Store).FindEvents(w.Context(), eventstore.FindEventsParams{
 			State: state, Filter: storage.Filter{IDs: ids}, Limit: 2 * len(ids),
 		})
 		w.must(err)
@@ -120,13 +124,13 @@ func (w *world) describeEvents(ids []storage.ID) map[storage.ID]string {
 	}
 
 	rows := map[storage.ID]string{}
-	for _, e := range find(storage.StatePublished) {
+	for _, e := range find(eventstore.StatePublished) {
 		rows[e.ID] += publishedEvent
 	}
-	for _, e := range find(storage.StatePending) {
+	for _, e := range find(eventstore.StatePending) {
 		rows[e.ID] += describePending(e.Attempts, e.Error, daysUntil(e.NextAt), isInterrupted[e.ID])
 	}
-	for _, e := range find(storage.StateDead) {
+	for _, e := range find(eventstore.StateDead) {
 		rows[e.ID] += describeDead(e.Attempts, e.Error, e.Blocking)
 	}
 	return rows
@@ -134,10 +138,11 @@ func (w *world) describeEvents(ids []storage.ID) map[storage.ID]string {
 
 // wantSettled settles, and compares the result and the events' rows with what is expected.
 func (w *world) wantSettled(
-	name string, p storage.SettleParams, result storage.SettleResult, want map[storage.ID]string,
+	name string, p eventstore.SettleParams, result eventstore.SettleResult,
+	want map[storage.ID]string,
 ) {
 	w.Helper()
-	changed, err := w.Store.Settle(w.Context(), p)
+	changed, err := parts.Of(w.Store).Settle(w.Context(), p)
 	w.must(err)
 	if changed != result {
 		w.Errorf("%s: got the changes %+v, want %+v", name, changed, result)
@@ -163,7 +168,7 @@ func testSettleRound(w *world) {
 		keys := strings.Split("abcdefghijklmnopqrstuvwxyz", "")[:len(order)*len(kinds)+1]
 		at := w.enqueueKeys(keys...)
 
-		p := storage.SettleParams{Relay: relay, Owned: owned}
+		p := eventstore.SettleParams{Relay: relay, Owned: owned}
 		want := map[storage.ID]string{at[len(at)-1].Event: untouchedEvent}
 		for _, place := range order {
 			for k, kind := range kinds {

@@ -6,7 +6,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -15,9 +18,11 @@ func testSettleNothing(w *world) {
 	w.enqueue(outboxtest.Event{Entity: "a"}, outboxtest.Event{Entity: "b"})
 	at := positions(w.all())
 	relay, owned := w.join(time.Minute)
-	_, err := w.Store.Settle(w.Context(), storage.SettleParams{
+	_, err := parts.Of(w.Store).Settle(w.Context(), eventstore.SettleParams{
 		Relay: relay, Owned: owned, Published: at[:1],
-		DeadLetters: []storage.DeadLetterMove{{Position: at[1], Attempts: -1, Error: "nul \x00"}},
+		DeadLetters: []eventstore.DeadLetterMove{
+			{Position: at[1], Attempts: -1, Error: "nul \x00"},
+		},
 	})
 	if err == nil {
 		w.Skip("the store takes any text")
@@ -32,16 +37,16 @@ func testSettleAnother(w *world) {
 	at := w.enqueueKeys(kinds...)
 	relay, owned := w.join(time.Hour)
 
-	p := storage.SettleParams{Relay: relay, Owned: owned}
+	p := eventstore.SettleParams{Relay: relay, Owned: owned}
 	want := map[storage.ID]string{}
 	for i, other := range at {
 		want[other.Event] = untouchedEvent
 		other.Event = uuid.New()
 		settleKinds[kinds[i]](&p, other, 9)
 	}
-	w.wantSettled("with other ids", p, storage.SettleResult{}, want)
+	w.wantSettled("with other ids", p, eventstore.SettleResult{}, want)
 
-	p = storage.SettleParams{Relay: relay, Owned: owned}
+	p = eventstore.SettleParams{Relay: relay, Owned: owned}
 	for i, position := range at {
 		withoutID := storage.Position{Shard: position.Shard, Seq: position.Seq}
 		want[position.Event] = settleKinds[kinds[i]](&p, withoutID, 9)
@@ -60,9 +65,9 @@ func testSettleSwapped(w *world) {
 
 	relay, owned := w.join(time.Minute)
 	for pair := range slices.Chunk(at, 2) {
-		w.settle(storage.SettleParams{
+		w.settle(eventstore.SettleParams{
 			Relay: relay, Owned: owned,
-			DeadLetters: []storage.DeadLetterMove{{Position: pair[0]}, {Position: pair[1]}},
+			DeadLetters: []eventstore.DeadLetterMove{{Position: pair[0]}, {Position: pair[1]}},
 		})
 		w.equal("pending events and dead letters", len(w.all())+len(w.deadLetters(10)), 4)
 	}
@@ -72,8 +77,8 @@ func testRetry(w *world) {
 	w.enqueue(outboxtest.Event{Entity: "a"}, outboxtest.Event{Entity: "b"}, outboxtest.Event{N: 3})
 	all := w.all()
 	relay, owned := w.join(time.Minute)
-	w.equal("changed", w.settle(storage.SettleParams{
-		Relay: relay, Owned: owned, Retries: []storage.Retry{
+	w.equal("changed", w.settle(eventstore.SettleParams{
+		Relay: relay, Owned: owned, Retries: []eventstore.Retry{
 			{Position: all[0].Position, Attempts: 2, Delay: time.Hour, Error: "later"},
 			{Position: all[1].Position, Attempts: 3, Interrupted: true, Error: "now"},
 		},
@@ -100,10 +105,10 @@ func testDeadLetters(w *world) {
 	ids := w.enqueue(outboxtest.Event{Entity: "a", N: 1}, outboxtest.Event{Entity: "a", N: 2},
 		outboxtest.Event{Entity: "a", N: 3})
 	relay, owned := w.join(time.Minute)
-	p := storage.SettleParams{Relay: relay, Owned: owned}
+	p := eventstore.SettleParams{Relay: relay, Owned: owned}
 	for _, i := range w.all() {
 		p.DeadLetters = append(p.DeadLetters,
-			storage.DeadLetterMove{Position: i.Position, Attempts: 5, Error: "why"})
+			eventstore.DeadLetterMove{Position: i.Position, Attempts: 5, Error: "why"})
 	}
 	w.equal("moved", w.settle(p), 3)
 	w.equal("pending", len(w.all()), 0)
@@ -130,10 +135,10 @@ func testReplaysAreCounted(w *world) {
 	relay, owned := w.join(time.Minute)
 	name := w.all()[0].Type
 	for replays := range 3 {
-		p := storage.SettleParams{Relay: relay, Owned: owned}
+		p := eventstore.SettleParams{Relay: relay, Owned: owned}
 		for _, i := range w.all() {
 			p.DeadLetters = append(p.DeadLetters,
-				storage.DeadLetterMove{Position: i.Position, Attempts: 5, Error: "why"})
+				eventstore.DeadLetterMove{Position: i.Position, Attempts: 5, Error: "why"})
 		}
 		w.settle(p)
 		list := func(typeName string) []storage.DeadLetter {

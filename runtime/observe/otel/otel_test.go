@@ -18,6 +18,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	outboxmetric "github.com/outboxgen/outboxgen/internal/runtime/metric"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	outboxotel "github.com/outboxgen/outboxgen/runtime/observe/otel"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -47,7 +48,7 @@ func record(t *testing.T) (*tracetest.SpanRecorder, trace.Tracer) {
 
 // relay enqueues n events and publishes them.
 func relay(ctx context.Context, t *testing.T, p outbox.Publisher, n int) {
-	store := outboxtest.NewMemStore(1)
+	store := memstore.New(1)
 	var events []outbox.Event
 	for i := range n {
 		events = append(events, outboxtest.Event{Entity: fmt.Sprint("secret", i)})

@@ -13,11 +13,12 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
@@ -61,14 +62,14 @@ func newPublisher(handlers ...handler) *outboxlocal.Publisher {
 }
 
 // relay runs a relay in simulated time until it has published or given up on all events.
-func relay(t *testing.T, store *outboxtest.MemStore, p outbox.Publisher) outbox.Stats {
+func relay(t *testing.T, store *memstore.Store, p outbox.Publisher) outbox.Stats {
 	t.Helper()
 	return relayFor(t, 0, store, p)
 }
 
 // relayFor is like relay for events that take about the given time.
 func relayFor(
-	t *testing.T, d time.Duration, store *outboxtest.MemStore, p outbox.Publisher,
+	t *testing.T, d time.Duration, store *memstore.Store, p outbox.Publisher,
 ) outbox.Stats {
 	t.Helper()
 	r, err := outbox.NewRelay(store, p, outbox.Config{
@@ -85,7 +86,7 @@ func relayFor(
 }
 
 // enqueue returns a store in which events wait: the first n of one entity.
-func enqueue(t *testing.T, n int) *outboxtest.MemStore {
+func enqueue(t *testing.T, n int) *memstore.Store {
 	t.Helper()
 	var events []outbox.Event
 	for i := range n {
@@ -95,9 +96,9 @@ func enqueue(t *testing.T, n int) *outboxtest.MemStore {
 }
 
 // storeWith returns a store in which the events wait.
-func storeWith(t *testing.T, events []outbox.Event) *outboxtest.MemStore {
+func storeWith(t *testing.T, events []outbox.Event) *memstore.Store {
 	t.Helper()
-	store := outboxtest.NewMemStore(4)
+	store := memstore.New(4)
 	tx := store.Begin()
 	if _, err := tx.Enqueue(t.Context(), events); err != nil {
 		t.Fatal(err)
@@ -192,7 +193,7 @@ func TestAHandlerThatHangsIsGivenUpOn(t *testing.T) {
 	})
 }
 
-func replay(t *testing.T, store *outboxtest.MemStore) {
+func replay(t *testing.T, store *memstore.Store) {
 	t.Helper()
 	r, err := store.ListDeadLetters(t.Context(), storage.ListDeadLettersParams{Limit: 10})
 	if err != nil || len(r.DeadLetters) != 1 {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -15,7 +15,7 @@ import (
 func sample() *outbox.Message {
 	return &outbox.Message{
 		ID: outbox.ID{15: 1}, Type: "order.placed", Version: 1, Source: "shop", Topic: "orders",
-		Key: "k 1", Payload: []byte("{}"), ContentType: storage.ContentType,
+		Key: "k 1", Payload: []byte("{}"), ContentType: eventstore.ContentType,
 		CreatedAt: time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC),
 		Headers:   map[string]string{"payload": "a header", "metadata": "another"},
 	}

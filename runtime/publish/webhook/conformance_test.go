@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -88,7 +89,7 @@ type sender struct {
 	*balancer
 	t         *testing.T
 	publisher *Publisher
-	store     *outboxtest.MemStore
+	store     *memstore.Store
 	requests  sync.Map
 	count     atomic.Int64
 }
@@ -164,7 +165,7 @@ func TestReceiverConformance(t *testing.T) {
 func openSender(t *testing.T, _ time.Duration) conformance.SubscriberHarness {
 	b := newBalancer(t)
 	s := &sender{
-		balancer: b, t: t, publisher: publisherTo(t, b.URL), store: outboxtest.NewMemStore(4),
+		balancer: b, t: t, publisher: publisherTo(t, b.URL), store: memstore.New(4),
 	}
 	var delay atomic.Int64
 	start := sync.OnceFunc(func() { s.relay(&delay) })

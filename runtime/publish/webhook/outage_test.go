@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -22,7 +23,7 @@ import (
 // simulatedHook is a relay with default settings and an endpoint in memory, on a fake clock.
 type simulatedHook struct {
 	t      *testing.T
-	store  *outboxtest.MemStore
+	store  *memstore.Store
 	answer func(outboxtest.Event) int
 
 	publisher outbox.Publisher
@@ -95,7 +96,7 @@ func startHookWith(
 	answer func(outboxtest.Event) int,
 ) *simulatedHook {
 	h := &simulatedHook{
-		t: t, store: outboxtest.NewMemStore(16), answer: answer, log: new(logBuffer),
+		t: t, store: memstore.New(16), answer: answer, log: new(logBuffer),
 	}
 	config.Transport, config.Endpoints = h, map[string]Endpoint{
 		"things": {URL: "http://127.0.0.1/events", Secrets: []string{secret}},

@@ -10,7 +10,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker/report"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -75,7 +74,7 @@ func TestUnansweredRequestHasTheRememberedPolicy(t *testing.T) {
 
 // configured is a consumer that has only a configuration.
 type configured struct {
-	inboxstore.Maintained
+	inbox.Maintained
 	config inbox.Config
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -199,7 +200,7 @@ func secondRequest(t *testing.T, status int, retryAfter string) (waited time.Dur
 			StatusCode: status, Header: http.Header{"Retry-After": {retryAfter}}, Body: http.NoBody,
 		}
 	})
-	store := outboxtest.NewMemStore(1)
+	store := memstore.New(1)
 	tx := store.Begin()
 	_, err := tx.Enqueue(ctx, []outbox.Event{outboxtest.Event{}})
 	must(t, errors.Join(err, tx.Commit()))

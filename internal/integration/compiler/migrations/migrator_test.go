@@ -15,7 +15,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	gensql "github.com/outboxgen/outboxgen/gen/sql"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/pgbouncerenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
@@ -27,8 +27,8 @@ import (
 // migratingStore has the migrations of a store, and what the store knows of its catalogue.
 type migratingStore struct {
 	engine   string
-	settings pgstore.Settings
-	Steps    []pgstore.Migration
+	settings store.Settings
+	Steps    []store.Migration
 }
 
 // Apply does what the generated Store.Migrate does.
@@ -36,20 +36,20 @@ func (p migratingStore) Apply(ctx context.Context, pool *sql.DB) error {
 	switch p.engine {
 	case "postgresql":
 		c := pgstore.NewCatalogue(p.settings, pgstore.Queries{})
-		return pgstore.New(c, pool, 0).ApplyMigrations(ctx, pool, p.Steps)
+		return pgstore.New(c, pool, 0, nil).Untyped().ApplyMigrations(ctx, pool, p.Steps)
 	case "mysql":
 		c := mysqlstore.NewCatalogue(p.settings, mysqlstore.Queries{})
-		return mysqlstore.New(c, pool, 0).ApplyMigrations(ctx, pool, p.Steps)
+		return mysqlstore.New(c, pool, 0, nil).Untyped().ApplyMigrations(ctx, pool, p.Steps)
 	}
 	c := sqlitestore.NewCatalogue(p.settings, sqlitestore.Queries{})
-	return sqlitestore.New(c, pool).ApplyMigrations(ctx, pool, p.Steps)
+	return sqlitestore.New(c, pool, nil).Untyped().ApplyMigrations(ctx, pool, p.Steps)
 }
 
 // storePlan returns the plan of a release that knows each feature up to a version.
 func storePlan(t *testing.T, db catalogue.Database, newest int) migratingStore {
 	p := migratingStore{engine: db.Engine}
 	p.settings.Service = "shop/orders"
-	p.settings.Names = pgstore.Names{Schema: db.Schema, Outbox: db.Prefix}
+	p.settings.Names = store.Names{Schema: db.Schema, Outbox: db.Prefix}
 	p.settings.Tables.Names, p.settings.Tables.Functions = []string{}, []string{}
 	db.Features = catalogue.Features()
 	all, err := gensql.Migrations(db)
@@ -61,10 +61,10 @@ func storePlan(t *testing.T, db catalogue.Database, newest int) migratingStore {
 		up, err := m.Up(db, p.settings.Service, gensql.Statement{})
 		check(t, err)
 		feature := string(m.Feature)
-		step := pgstore.Migration{Feature: feature, Version: m.Version, SQL: string(up)}
+		step := store.Migration{Feature: feature, Version: m.Version, SQL: string(up)}
 		p.Steps = append(p.Steps, step)
 		p.settings.Tables.Versions = append(p.settings.Tables.Versions,
-			storage.FeatureVersion{Feature: feature, Version: m.Version})
+			eventstore.FeatureVersion{Feature: feature, Version: m.Version})
 	}
 	return p
 }
@@ -136,7 +136,7 @@ func TestMigrateCompletesAFailedUpgradeOfItsOwnTables(t *testing.T) {
 
 		broken := storePlan(t, db, 1000)
 		step := &broken.Steps[slices.IndexFunc(p.Steps,
-			func(s pgstore.Migration) bool { return s.Feature == "inbox" && s.Version == 2 })]
+			func(s store.Migration) bool { return s.Feature == "inbox" && s.Version == 2 })]
 		step.SQL = strings.Replace(step.SQL, "SET version", "SET missing", 1)
 		wantError(broken, "inbox_2: ")
 

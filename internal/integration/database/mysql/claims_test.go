@@ -10,9 +10,13 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // deliver has a consumer with one attempt handle the event with an id.
@@ -76,7 +80,9 @@ func TestPreparedInsertStoresTheSameRowsAsAnUnpreparedOne(t *testing.T) {
 
 	for _, r := range rows {
 		r.ID, r.Type, r.Version, r.Topic, r.ContentType = uuid.New(), "raw", 1, "things", "raw"
-		insert := func(tx *sql.Tx) error { return w.store.InsertEvents(ctx, tx, []storage.Row{r}) }
+		insert := func(tx *sql.Tx) error {
+			return storetest.Of(w.store).InsertEvents(ctx, tx, []storage.Row{r})
+		}
 		w.must(w.store.Transact(ctx, insert))
 		own := w.begin()
 		w.must(errors.Join(insert(own), own.Commit()))
@@ -107,27 +113,27 @@ func TestDeadLettersAreCopiedTogetherUnlessTheyMustBeMerged(t *testing.T) {
 	w, ctx := newWorld(t).withRowPrivileges(t), t.Context()
 	w.pool.SetMaxOpenConns(1)
 	relay := uuid.New()
-	_, err := w.store.Join(ctx, storage.JoinParams{Relay: relay, Lease: time.Hour})
+	_, err := parts.Of(w.store).Join(ctx, eventstore.JoinParams{Relay: relay, Lease: time.Hour})
 	w.must(err)
-	taken, err := w.store.Take(ctx, storage.TakeParams{Relay: relay, Max: 1000})
+	taken, err := parts.Of(w.store).Take(ctx, eventstore.TakeParams{Relay: relay, Max: 1000})
 	w.must(err)
 
 	var seq int64
 	copiesFor := func(ids ...outbox.ID) int {
-		p := storage.SettleParams{Relay: relay, Owned: taken.Owned}
+		p := eventstore.SettleParams{Relay: relay, Owned: taken.Owned}
 		for _, id := range ids {
 			seq++
 			w.exec("INSERT INTO outbox (seq, shard, id, type, version, topic, `key`, payload, "+
 				"content_type, policy, origin) "+
 				"VALUES (?, 0, ?, 'raw', 1, 'things', 'a', '', 'raw', 'strict', ?)",
 				seq, id[:], 1000+seq)
-			p.DeadLetters = append(p.DeadLetters, storage.DeadLetterMove{
+			p.DeadLetters = append(p.DeadLetters, eventstore.DeadLetterMove{
 				Seq: seq, Event: id,
 				Attempts: int32(seq), Error: fmt.Sprint("größe '?' ", seq),
 			})
 		}
 		before := w.sessionStatus("Com_insert_select")
-		result, err := w.store.Settle(ctx, p)
+		result, err := parts.Of(w.store).Settle(ctx, p)
 		w.must(err)
 		w.equal("moved", result.DeadLetters, len(ids))
 		return w.sessionStatus("Com_insert_select") - before

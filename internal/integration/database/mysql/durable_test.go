@@ -8,7 +8,9 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 )
 
@@ -20,7 +22,8 @@ func TestServerThatCanLoseCommitsNeedsTheSwitch(t *testing.T) {
 	use := func(options ...string) (transacted, joined error) {
 		store := base.with(options...).store
 		transacted = store.Transact(t.Context(), func(*sql.Tx) error { return nil })
-		_, joined = store.Join(t.Context(), storage.JoinParams{Relay: uuid.New(), Lease: patience})
+		_, joined = parts.Of(store).Join(t.Context(),
+			eventstore.JoinParams{Relay: uuid.New(), Lease: patience})
 		return transacted, joined
 	}
 	set := func(name, value string) {
@@ -36,7 +39,7 @@ func TestServerThatCanLoseCommitsNeedsTheSwitch(t *testing.T) {
 		transacted, joined := use()
 		base.fails(transacted, name+" is "+value)
 		base.fails(joined, "@outboxgen_accept_loss=1")
-		base.equal("the refusal is final", errors.Is(joined, storage.ErrUnusable), true)
+		base.equal("the refusal is final", errors.Is(joined, eventstore.ErrUnusable), true)
 		base.must(errors.Join(use("@outboxgen_accept_loss=1")))
 		set(name, "1")
 	}

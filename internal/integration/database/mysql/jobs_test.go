@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	payments "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
@@ -69,7 +71,7 @@ func TestUniqueJobKeepsItsLeaseBesideAnOpenDuplicate(t *testing.T) {
 	w.commit(capture(1))
 	w.exec("UPDATE job SET state = 'running'")
 	move := func(to jobstore.State) int {
-		moved, err := w.jobs.JobStore().Move(t.Context(), []jobstore.Ref{{Seq: 1}},
+		moved, err := parts.Of(w.jobs).Jobs.Move(t.Context(), []jobstore.Ref{{Seq: 1}},
 			jobstore.Move{From: jobstore.Running, To: to, Delay: time.Minute})
 		w.must(err)
 		return len(moved)
@@ -115,14 +117,14 @@ func TestSeveralRunnersLeaveAConnectionForHandlers(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience/2)
 	defer cancel()
 	for range 4 {
-		r, err := w.jobs.JobStore().Reserve(ctx)
+		r, err := parts.Of(w.jobs).Jobs.Reserve(ctx)
 		w.must(err)
 		defer r.Close()
 	}
 	var running sync.WaitGroup
 	for range 12 {
 		running.Go(func() {
-			err := w.jobs.JobStore().Handle(ctx, jobstore.Handler{
+			err := parts.Of(w.jobs).Jobs.Handle(ctx, jobstore.Handler{
 				Run:        func(any) error { return w.pool.PingContext(ctx) },
 				Finish:     func(jobstore.Statements) error { return nil },
 				FinishIdle: patience,
@@ -146,8 +148,9 @@ func TestOwnTransactionsRunWithoutSnapshotIsolation(t *testing.T) {
 	w.exec("CREATE TRIGGER note_setting BEFORE INSERT ON outbox_action FOR EACH ROW " +
 		"SET NEW.events = " + setting)
 
-	action := storage.Action{ID: uuid.New(), Events: 7}
-	_, err := w.store.RecordAction(w.Context(), storage.RecordActionParams{Action: action})
+	action := eventstore.Action{ID: uuid.New(), Events: 7}
+	_, err := parts.Of(w.store).RecordAction(w.Context(),
+		eventstore.RecordActionParams{Action: action})
 	w.must(err)
 	w.equal("writes without the setting", w.count("outbox_action WHERE events = 0"), 1)
 	w.equal("the setting afterwards", w.count("DUAL WHERE "+setting), before)

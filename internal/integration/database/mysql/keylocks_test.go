@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -41,7 +42,7 @@ func TestUpkeepPrunesTheLocksOfKeysEvenlyAndWithoutWaiting(t *testing.T) {
 	w.equal("locks", w.count("outbox_key"), 350*350+len(list))
 
 	open := w.begin(list...)
-	_, err := w.store.Maintain(t.Context(), storage.MaintainParams{})
+	_, err := parts.Of(w.store).Maintain(t.Context(), eventstore.MaintainParams{})
 	w.must(err)
 	w.must(open.Commit())
 	for _, half := range []string{"hash < X'80'", "hash >= X'80'"} {

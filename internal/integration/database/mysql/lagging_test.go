@@ -8,25 +8,29 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
 // switchingStore changes to another server between a relay's check and its read, at the first read
 // that begins after a seq in every shard.
 type switchingStore struct {
-	*events.Store
+	*storetest.Store
 	after      int64
 	switchOver func()
 	isDone     atomic.Bool
 }
 
+func (s *switchingStore) Parts() storage.Parts { return s.ReplacedBy(s) }
+
 func (s *switchingStore) Read(
-	ctx context.Context, p storage.ReadParams,
-) (storage.ReadResult, error) {
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
 	isDue := true
 	for _, shard := range p.Shards {
 		isDue = isDue && shard.After >= s.after
@@ -61,7 +65,7 @@ func TestKeyKeepsItsOrderWhenAReadReachesAPromotedReplica(t *testing.T) {
 	pool.SetMaxIdleConns(0)
 	const lost, later = 5, 10
 	store := &switchingStore{
-		Store: events.NewStore(pool), after: lost,
+		Store: storetest.Of(events.NewStore(pool)), after: lost,
 		switchOver: func() { proxy.Redirect(replica.Addr()) },
 	}
 	recording := new(outboxtest.RecordingPublisher)

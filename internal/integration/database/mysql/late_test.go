@@ -7,25 +7,31 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
 // watched records the position from which a relay reads.
 type watched struct {
-	*events.Store
+	*storetest.Store
 	position atomic.Int64
 }
 
-func (s *watched) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
+func (s *watched) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (s *watched) Read(
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
 	s.position.Store(p.Shards[0].After)
 	return s.Store.Read(ctx, p)
 }
 
 // watch starts a relay, and returns a function that waits until it has read past a seq.
 func (w *world) watch(p *outboxtest.RecordingPublisher) (await func(seq int64)) {
-	s := &watched{Store: w.store}
+	s := &watched{Store: storetest.Of(w.store)}
 	w.relay(s, p)
 	return func(seq int64) {
 		w.Helper()

@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -38,7 +39,7 @@ func TestLongListsDoNotWaitForOpenTransactions(t *testing.T) {
 	other := w.with(isolation() + "='READ-COMMITTED'")
 	other.exec("INSERT INTO outbox_delayed (due_at, " + columns + ") SELECT 1, " + columns +
 		" FROM outbox ORDER BY seq")
-	r, err := w.store.EnqueueDue(t.Context(), storage.EnqueueDueParams{Limit: n})
+	r, err := parts.Of(w.store).EnqueueDue(t.Context(), eventstore.EnqueueDueParams{Limit: n})
 	w.must(err)
 	w.equal("enqueued", r.Enqueued, n)
 	w.relay(w.store, p)
@@ -56,10 +57,10 @@ func TestPayloadsMayExceedTheSortBuffer(t *testing.T) {
 	}
 	w.must(tx.Commit())
 	w.exec("UPDATE outbox_delayed SET due_at = 1, payload = REPEAT('x', 3000000)")
-	_, err := w.store.EnqueueDue(t.Context(), storage.EnqueueDueParams{Limit: 10})
+	_, err := parts.Of(w.store).EnqueueDue(t.Context(), eventstore.EnqueueDueParams{Limit: 10})
 	w.must(err)
-	found, err := w.store.FindEvents(t.Context(),
-		storage.FindEventsParams{State: storage.StatePending, Limit: 10, Payloads: true})
+	found, err := parts.Of(w.store).FindEvents(t.Context(),
+		eventstore.FindEventsParams{State: eventstore.StatePending, Limit: 10, Payloads: true})
 	w.must(err)
 	w.equal("events", len(found.Events), 2)
 	w.equal("bytes", len(found.Events[1].Payload), 3000000)

@@ -13,12 +13,15 @@ import (
 
 	payments "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // primaryWorld has a server of its own, which can wait for a replica that does not exist.
@@ -124,7 +127,7 @@ func (s *failedClaims) Claim(ctx context.Context, c jobstore.Claim) ([]jobstore.
 
 func (s *failedClaims) Due(ctx context.Context, scan jobstore.Scan) ([]jobstore.Ref, error) {
 	found, err := s.DB.Due(ctx, scan)
-	if s.failures.Load() > 0 && scan.State == jobs.StateRunning && scan.Ahead > 0 {
+	if s.failures.Load() > 0 && scan.State == jobstore.Running && scan.Ahead > 0 {
 		s.searches.Add(1)
 	}
 	return found, err
@@ -137,7 +140,7 @@ func TestClaimThatCommitsLateCostsNoAttempt(t *testing.T) {
 	w.setReplicaRequired("ON")
 	defer w.setReplicaRequired("OFF")
 
-	db := &failedClaims{DB: w.jobs.JobStore()}
+	db := &failedClaims{DB: parts.Of(w.jobs).Jobs}
 	send := func(context.Context, any, jobs.Info, jobs.Args) (any, error) { return nil, nil }
 	runner, err := jobs.NewRunner(withJobStore{w.jobs, db},
 		jobs.Config{Logger: slog.New(slog.DiscardHandler)},
@@ -161,7 +164,9 @@ type withJobStore struct {
 	db jobstore.DB
 }
 
-func (s withJobStore) JobStore() jobstore.DB { return s.db }
+func (s withJobStore) Parts() storage.Parts {
+	return storetest.WithJobs(s.Store, s.db)
+}
 
 // A global read lock waits for every running write. If one of those waits for a row, and the row's
 // holder waits for the global lock, only the timeout of the row's lock ends the wait.
@@ -169,7 +174,7 @@ func TestGlobalLockPassesATransactionThatWaitsForAQueue(t *testing.T) {
 	t.Parallel()
 	w := newPrimaryWorld(t, "innodb_lock_wait_timeout=3600")
 	lockQueue := func(ctx context.Context, holding func()) error {
-		return w.jobs.JobStore().Transact(ctx, time.Hour, func(s jobstore.Statements) error {
+		return parts.Of(w.jobs).Jobs.Transact(ctx, time.Hour, func(s jobstore.Statements) error {
 			_, err := s.Lock(ctx, "queue:mail")
 			if err == nil {
 				holding()

@@ -7,8 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -21,7 +23,8 @@ func isolation() string {
 }
 
 func (w *world) join() error {
-	_, err := w.store.Join(w.Context(), storage.JoinParams{Relay: storage.ID{1}, Lease: patience})
+	_, err := parts.Of(w.store).Join(w.Context(),
+		eventstore.JoinParams{Relay: storage.ID{1}, Lease: patience})
 	return err
 }
 
@@ -42,8 +45,8 @@ func TestSettingsDoNotChangeEvents(t *testing.T) {
 			}
 			for _, key := range keys {
 				for _, reader := range []*world{w, w.with()} {
-					found, err := reader.store.FindEvents(t.Context(), storage.FindEventsParams{
-						State: storage.StatePending, Filter: storage.Filter{Key: key}, Limit: 10,
+					found, err := parts.Of(reader.store).FindEvents(t.Context(), eventstore.FindEventsParams{
+						State: eventstore.StatePending, Filter: storage.Filter{Key: key}, Limit: 10,
 					})
 					w.must(err)
 					w.equal("events of "+key, len(found.Events), 1)
@@ -74,7 +77,7 @@ func TestUnsuitableSettingsAreRefusedByName(t *testing.T) {
 		handled := other.handle(func(*sql.Tx) error { return nil })
 		for _, err := range []error{other.join(), handled} {
 			w.fails(err, name)
-			w.equal(option+" is permanent", errors.Is(err, storage.ErrUnusable), true)
+			w.equal(option+" is permanent", errors.Is(err, eventstore.ErrUnusable), true)
 		}
 	}
 	w.fails(w.with(strings.Replace(isolation(), "isolation", "read_only=1", 1)).join(), "read_only")
@@ -86,7 +89,7 @@ func TestTablesAreChecked(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.exec("DROP INDEX outbox_retry ON outbox")
-	r, err := w.store.Inspect(t.Context(), storage.InspectParams{Diagnose: true})
+	r, err := parts.Of(w.store).Inspect(t.Context(), eventstore.InspectParams{Diagnose: true})
 	w.must(err)
 	w.equal("problems", r.Problems,
 		"[the index outbox.outbox_retry is missing: create it as in schema.sql]")
@@ -128,8 +131,8 @@ func TestConnectionThatBecameReadOnlyIsReplaced(t *testing.T) {
 	w.pool.SetMaxOpenConns(1)
 	w.must(w.join())
 	w.exec("SET SESSION TRANSACTION READ ONLY")
-	_, err := w.store.Leave(t.Context(), storage.LeaveParams{})
+	_, err := parts.Of(w.store).Leave(t.Context(), eventstore.LeaveParams{})
 	w.fails(err, "Error 1792")
-	_, err = w.store.Leave(t.Context(), storage.LeaveParams{})
+	_, err = parts.Of(w.store).Leave(t.Context(), eventstore.LeaveParams{})
 	w.must(err)
 }

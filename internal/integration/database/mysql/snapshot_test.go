@@ -6,9 +6,10 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -37,13 +38,14 @@ func TestPositionOfPollsIncludesUncommittedEvents(t *testing.T) {
 		_, err = tx.ExecContext(t.Context(), "UPDATE "+change)
 		w.must(err)
 	}
-	oldest, err := w.store.FindOldestDue(t.Context(), storage.FindOldestDueParams{})
+	oldest, err := parts.Of(w.store).DueFinder.FindOldestDue(t.Context(),
+		eventstore.FindOldestDueParams{})
 	w.must(err)
 	w.equal("oldest", []int64{oldest.Retry.UnixMicro(), oldest.Delayed.UnixMicro()}, []int64{1, 2})
 	w.must(tx.Commit())
 	for want, since := range []time.Time{time.UnixMicro(3), oldest.Delayed} {
-		moved, err := w.store.EnqueueDue(t.Context(),
-			storage.EnqueueDueParams{Limit: 10, Since: since})
+		moved, err := parts.Of(w.store).EnqueueDue(t.Context(),
+			eventstore.EnqueueDueParams{Limit: 10, Since: since})
 		w.must(err)
 		w.equal("moved events", moved.Enqueued, want)
 	}
@@ -80,7 +82,7 @@ func TestLiveWorkIsFoundWithoutReadingFinishedWork(t *testing.T) {
 			t.Errorf("%s: got %d reads among %d finished rows", what, reads()-before, finished)
 		}
 	}
-	for _, f := range []jobstore.Filter{{Retrying: true}, {Key: "a"}, {State: jobs.StateDead}} {
+	for _, f := range []jobs.Filter{{Retrying: true}, {Key: "a"}, {State: jobs.StateDead}} {
 		check(fmt.Sprintf("%+v", f), func() {
 			for j, err := range jobs.OperatorOf(w.jobs).List(t.Context(), f) {
 				t.Errorf("%+v: got job %s and the error %v, want none", f, j.ID, err)
@@ -88,10 +90,11 @@ func TestLiveWorkIsFoundWithoutReadingFinishedWork(t *testing.T) {
 		})
 	}
 	check("waiting messages", func() {
-		_, err := w.jobs.CountDeadMessages(t.Context(), inboxstore.CountDeadMessagesParams{
-			Filter: inboxstore.Filter{Consumer: "capturer", State: inboxstore.StateWaiting},
-			Limit:  10_000,
-		})
+		_, err := parts.Of(w.jobs).Inbox.CountDeadMessages(t.Context(),
+			consumerstore.CountDeadMessagesParams{
+				Filter: inboxstore.Filter{Consumer: "capturer", State: inboxstore.StateWaiting},
+				Limit:  10_000,
+			})
 		w.must(err)
 	})
 }

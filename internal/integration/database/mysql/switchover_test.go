@@ -12,9 +12,11 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -36,7 +38,7 @@ func TestStoreLeavesAFormerPrimary(t *testing.T) {
 	t.Cleanup(func() { _ = replica.Stop() })
 	var busy []*sql.Conn // in the service's hands, after the store has used each
 	for range 20 {
-		_, err := w.store.Leave(ctx, storage.LeaveParams{})
+		_, err := parts.Of(w.store).Leave(ctx, eventstore.LeaveParams{})
 		w.must(err)
 		conn, err := w.pool.Conn(ctx)
 		w.must(err)
@@ -60,22 +62,22 @@ func TestStoreLeavesAFormerPrimary(t *testing.T) {
 	giveBack(14)
 	w.fails(w.join(), "read_only")
 	relay := storage.ID{7}
-	_, err = w.store.Join(ctx, storage.JoinParams{Relay: relay, Lease: patience})
+	_, err = parts.Of(w.store).Join(ctx, eventstore.JoinParams{Relay: relay, Lease: patience})
 	w.must(err)
 	w.exec("INSERT IGNORE INTO outbox_slow VALUES (1, 1)")
-	shard := storage.ShardRead{Limit: 1}
+	shard := eventstore.ShardRead{Limit: 1}
 	w.must(w.pool.QueryRow("SELECT shard FROM outbox").Scan(&shard.Shard))
 	for _, readOnly := range []string{"ON", "OFF"} {
 		setReadOnly(readOnly)
 		giveBack(1)
-		read, err := w.store.Read(ctx,
-			storage.ReadParams{Shards: []storage.ShardRead{shard}, MaxBytes: 1 << 20})
+		read, err := parts.Of(w.store).Read(ctx,
+			eventstore.ReadParams{Shards: []eventstore.ShardRead{shard}, MaxBytes: 1 << 20})
 		w.equal("events and error", []any{len(read.Items), err}, []any{1, nil})
 		giveBack(1)
-		mark, err := w.store.Watermark(ctx, storage.WatermarkParams{})
+		mark, err := parts.Of(w.store).Watermark(ctx, eventstore.WatermarkParams{})
 		w.equal("late event and error", []any{mark.Late, err}, []any{true, nil})
 		giveBack(1)
-		_, err = w.store.Check(ctx, storage.CheckParams{Relay: relay})
+		_, err = parts.Of(w.store).Check(ctx, eventstore.CheckParams{Relay: relay})
 		w.must(err)
 	}
 }
@@ -84,10 +86,11 @@ func TestRestartChangesTheIncarnation(t *testing.T) {
 	t.Parallel()
 	server := mysqlenv.Private(t, mysqlenv.Config{Flavour: mysqlenv.Default(), Durable: true})
 	w, relay := worldIn(t, server.New(t), "plain"), storage.ID{1}
-	_, err := w.store.Join(t.Context(), storage.JoinParams{Relay: relay, Lease: patience})
+	_, err := parts.Of(w.store).Join(t.Context(),
+		eventstore.JoinParams{Relay: relay, Lease: patience})
 	w.must(err)
 	incarnation := func() string {
-		r, err := w.store.Check(t.Context(), storage.CheckParams{Relay: relay})
+		r, err := parts.Of(w.store).Check(t.Context(), eventstore.CheckParams{Relay: relay})
 		w.must(err)
 		return r.Incarnation
 	}
@@ -131,7 +134,7 @@ func TestInsertThatStallsBeforeItsRowExistsIsNotSkipped(t *testing.T) {
 	w.enqueue(thing("late", 2))
 	w.equal("order", w.published(p, 3)["late"], []int{1, 2})
 	eventually.True(w, "the report is deleted", func() bool {
-		_, err := w.store.Maintain(t.Context(), storage.MaintainParams{})
+		_, err := parts.Of(w.store).Maintain(t.Context(), eventstore.MaintainParams{})
 		return err == nil && w.count("outbox_slow") == 0
 	})
 }

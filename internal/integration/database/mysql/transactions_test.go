@@ -10,9 +10,11 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -86,10 +88,11 @@ func TestHandlerRestoresItsConnection(t *testing.T) {
 	before := session()
 	for _, result := range []error{errors.New("failed"), nil} {
 		w.equal("result", w.handle(func(tx *sql.Tx) error {
-			_, err := w.store.Claim(t.Context(), tx, inboxstore.ClaimParams{Consumer: "c"})
+			_, err := parts.Of(w.store).Inbox.Claim(t.Context(), tx,
+				consumerstore.ClaimParams{Consumer: "c"})
 			return errors.Join(err, result)
 		}), result)
-		_, err := w.store.Maintain(t.Context(), storage.MaintainParams{})
+		_, err := parts.Of(w.store).Maintain(t.Context(), eventstore.MaintainParams{})
 		w.must(err)
 		w.equal("session", session(), before)
 	}
@@ -133,9 +136,9 @@ func TestLockedDelayedEventHoldsOnlyItsKey(t *testing.T) {
 	w.exec("UPDATE outbox_delayed SET due_at = 1")
 	_, err := w.begin().Exec("DELETE FROM outbox_delayed WHERE number = 1")
 	w.must(err)
-	r, err := w.store.EnqueueDue(t.Context(), storage.EnqueueDueParams{Limit: 10})
+	r, err := parts.Of(w.store).EnqueueDue(t.Context(), eventstore.EnqueueDueParams{Limit: 10})
 	w.must(err)
-	w.equal("result", r, storage.EnqueueDueResult{Enqueued: 1, Left: 2})
+	w.equal("result", r, eventstore.EnqueueDueResult{Enqueued: 1, Left: 2})
 	w.equal("events of b", w.count("outbox WHERE `key` = 'b'"), 1)
 }
 
@@ -146,8 +149,8 @@ func TestForgetDoesNotWaitForARunningHandler(t *testing.T) {
 		"VALUES ('c', X'01', 1), ('c', X'03', 1)")
 	_, err := w.begin().Exec("INSERT INTO inbox (consumer, event_id) VALUES ('c', X'02')")
 	w.must(err)
-	r, err := w.store.Forget(t.Context(),
-		inboxstore.ForgetParams{Consumer: "c", Retention: time.Hour, Limit: 10})
+	r, err := parts.Of(w.store).Inbox.Forget(t.Context(),
+		consumerstore.ForgetParams{Consumer: "c", Retention: time.Hour, Limit: 10})
 	w.must(err)
 	w.equal("forgotten", r.Forgotten, 2)
 }

@@ -8,7 +8,9 @@ import (
 	"testing"
 
 	gomysql "github.com/go-sql-driver/mysql"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/adapter/innodb"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 )
@@ -84,7 +86,7 @@ func TestWatchedConnectionResetsAndValidatesOnlyIfTheInnerOneDoes(t *testing.T) 
 		w.must(watched.Close())
 
 		own := w.watching(wrap)
-		w.equal("watched", own.store.IsWatched(t.Context()), true)
+		w.equal("watched", parts.Of(own.store).MySQL.IsWatched(t.Context()), true)
 		w.must(own.store.Transact(t.Context(), succeed))
 		w.equal("a message", own.deliver(newIDs(1)[0], succeed), inbox.OutcomeApplied)
 	}

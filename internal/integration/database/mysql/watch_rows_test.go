@@ -10,10 +10,14 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // mishapTables has the effects of handlers, and groups of ten rows on which they can deadlock.
@@ -165,10 +169,10 @@ func (w *world) batch(
 	events, holds []outbox.ID, handle func(*sql.Tx, int),
 ) (called []int, err error) {
 	run := func(tx *sql.Tx) error {
-		b, err := w.store.BeginBatch(w.Context(), tx,
-			inboxstore.BeginBatchParams{Consumer: "books", Events: events, Holds: holds})
+		b, err := parts.Of(w.store).Inbox.BeginBatch(w.Context(), tx,
+			consumerstore.BeginBatchParams{Consumer: "books", Events: events, Holds: holds})
 		for n := 0; n < len(events) && err == nil; n++ {
-			claim := inboxstore.ClaimParams{Consumer: "books", Event: events[n]}
+			claim := consumerstore.ClaimParams{Consumer: "books", Event: events[n]}
 			if n < len(holds) {
 				claim.Hold = holds[n]
 			}
@@ -182,7 +186,7 @@ func (w *world) batch(
 		return err
 	}
 	_, err = w.store.InTx(w.Context(),
-		inboxstore.InTxParams[*sql.Tx]{Run: run, Options: inboxstore.TxOptions{Owner: "books"}})
+		inboxstore.InTxParams[*sql.Tx]{Run: run, Options: storage.TxOptions{Owner: "books"}})
 	return called, err
 }
 

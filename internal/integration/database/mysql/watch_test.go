@@ -11,16 +11,20 @@ import (
 	"time"
 
 	gomysql "github.com/go-sql-driver/mysql"
+
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/mysql/personal/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/runtime/adapter/innodb"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/login/mysqllogin"
 	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestInboxOnAWatchedPool(t *testing.T) {
@@ -110,8 +114,8 @@ func TestWatchedBatchSkipsEventsThatAreHandledLockedOrHeld(t *testing.T) {
 	w, ids, holds := ordinary.with(watch), newIDs(5), newIDs(2)
 	w.equal("handled", ordinary.deliver(ids[1], succeed), inbox.OutcomeApplied)
 	w.must(ordinary.handle(func(tx *sql.Tx) error {
-		_, err := ordinary.store.LockHold(t.Context(), tx,
-			inboxstore.Hold{Consumer: "books", ID: holds[0], Key: "a"})
+		_, err := parts.Of(ordinary.store).Inbox.LockHold(t.Context(), tx,
+			consumerstore.Hold{Consumer: "books", ID: holds[0], Key: "a"})
 		return err
 	}))
 	var called []int
@@ -131,30 +135,30 @@ func TestWatchedBatchTakesTheLocksOfAPrefixedStore(t *testing.T) {
 	t.Parallel()
 	w, ctx := worldIn(t, mysqlenv.New(t), "personal"), t.Context()
 	ordinary, watched := prefixed.NewStore(w.pool), prefixed.NewStore(w.with(watch).pool)
-	claim := inboxstore.ClaimParams{Consumer: "books", Event: newIDs(1)[0]}
-	claimElsewhere := func() (r inboxstore.ClaimResult) {
+	claim := consumerstore.ClaimParams{Consumer: "books", Event: newIDs(1)[0]}
+	claimElsewhere := func() (r consumerstore.ClaimResult) {
 		_, err := ordinary.InTx(ctx,
 			inboxstore.InTxParams[*sql.Tx]{Run: func(tx *sql.Tx) (err error) {
-				r, err = ordinary.Claim(ctx, tx, claim)
+				r, err = parts.Of(ordinary).Inbox.Claim(ctx, tx, claim)
 				return err
 			}})
 		w.must(err)
 		return r
 	}
 	_, err := watched.InTx(ctx, inboxstore.InTxParams[*sql.Tx]{
-		Options: inboxstore.TxOptions{Owner: "books"},
+		Options: storage.TxOptions{Owner: "books"},
 		Run: func(tx *sql.Tx) error {
-			p := inboxstore.BeginBatchParams{Consumer: "books"}
+			p := consumerstore.BeginBatchParams{Consumer: "books"}
 			p.Events = append(p.Events, claim.Event)
-			b, err := watched.BeginBatch(ctx, tx, p)
+			b, err := parts.Of(watched).Inbox.BeginBatch(ctx, tx, p)
 			w.must(err)
-			w.equal("during the batch", claimElsewhere().Claim, inboxstore.ClaimInFlight)
+			w.equal("during the batch", claimElsewhere().Claim, consumerstore.ClaimInFlight)
 			_, err = b.Next(ctx, claim)
 			return err
 		},
 	})
 	w.must(err)
-	w.equal("after the batch", claimElsewhere().Claim, inboxstore.ClaimDuplicate)
+	w.equal("after the batch", claimElsewhere().Claim, consumerstore.ClaimDuplicate)
 }
 
 func TestWatchedBatchFailsIfAClaimAppearsWithoutItsLock(t *testing.T) {
@@ -319,7 +323,7 @@ func TestRollbackAfterADeadlockIsNotMistakenForACommit(t *testing.T) {
 			return errors.Join(err, tx.Rollback())
 		}
 		_, err := w.store.InTx(t.Context(),
-			inboxstore.InTxParams[*sql.Tx]{Run: run, Options: inboxstore.TxOptions{Owner: "books"}})
+			inboxstore.InTxParams[*sql.Tx]{Run: run, Options: storage.TxOptions{Owner: "books"}})
 		isConflict := err != nil && !errors.Is(err, inbox.ErrTxEnded)
 		w.equal(fmt.Sprint(option, ": ", err), isConflict, true)
 	}

@@ -6,19 +6,24 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // counting is a store that counts what the relay reads.
 type counting struct {
-	storage.Store
+	*storetest.Store
 	rows, keys atomic.Int64
 	most       atomic.Int64 // bytes of the payloads of one read
 }
 
-func (s *counting) count(items []storage.Item) {
+func (s *counting) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (s *counting) count(items []eventstore.Item) {
 	bytes := int64(0)
 	for i := range items {
 		bytes += int64(len(items[i].Payload))
@@ -27,23 +32,25 @@ func (s *counting) count(items []storage.Item) {
 	s.most.Store(max(s.most.Load(), bytes)) // one goroutine reads
 }
 
-func (s *counting) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
+func (s *counting) Read(
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
 	r, err := s.Store.Read(ctx, p)
 	s.count(r.Items)
 	return r, err
 }
 
 func (s *counting) ReadDue(
-	ctx context.Context, p storage.ReadDueParams,
-) (storage.ReadDueResult, error) {
+	ctx context.Context, p eventstore.ReadDueParams,
+) (eventstore.ReadDueResult, error) {
 	r, err := s.Store.ReadDue(ctx, p)
 	s.count(r.Items)
 	return r, err
 }
 
 func (s *counting) ReadKeys(
-	ctx context.Context, p storage.ReadKeysParams,
-) (storage.ReadKeysResult, error) {
+	ctx context.Context, p eventstore.ReadKeysParams,
+) (eventstore.ReadKeysResult, error) {
 	s.keys.Add(int64(len(p.Keys)))
 	r, err := s.Store.ReadKeys(ctx, p)
 	s.count(r.Items)
@@ -57,7 +64,7 @@ func TestABacklogIsReadOnce(t *testing.T) {
 		w := newWorld(t, driver)
 		const pending = 10_000
 		w.insert(pending, 480)
-		store := &counting{Store: w.store}
+		store := &counting{Store: storetest.Of(w.store)}
 		relay := w.run(store, publisherFunc(func(context.Context, *outbox.Message) error {
 			return nil
 		}), quick())
@@ -79,7 +86,7 @@ func TestLargePayloadsAreReadInBoundedPieces(t *testing.T) {
 		w.insert(pending, 480)
 		w.exec(`UPDATE outbox SET payload = CAST('{"entity":"' || hex(zeroblob($1)) || '","n":' || seq
 			|| '}' AS BLOB) WHERE seq % 10 = 0`, large/2)
-		store := &counting{Store: w.store}
+		store := &counting{Store: storetest.Of(w.store)}
 		config := quick()
 		config.MaxInFlightBytes = 4 * large
 		recording := &atomic.Int64{}
@@ -105,12 +112,12 @@ func TestOtherRelaysEventsArePassedOnce(t *testing.T) {
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		w.insert(1000, 1) // one key, of shard 0
-		r, err := w.store.Read(t.Context(), storage.ReadParams{
-			Shards: []storage.ShardRead{{Shard: 5, Limit: 10}}, MaxBytes: 1000,
+		r, err := parts.Of(w.store).Read(t.Context(), eventstore.ReadParams{
+			Shards: []eventstore.ShardRead{{Shard: 5, Limit: 10}}, MaxBytes: 1000,
 		})
 		w.must(err)
-		w.equal("events, and how far it read", r, storage.ReadResult{
-			Ends: []storage.ReadEnd{{Seq: 1000}},
+		w.equal("events, and how far it read", r, eventstore.ReadResult{
+			Ends: []eventstore.ReadEnd{{Seq: 1000}},
 		})
 	})
 }
@@ -128,10 +135,11 @@ func TestKeysAreReadUpToTheirOwnLimits(t *testing.T) {
 		shard := func(key string) int32 {
 			return query[int32](w, `SELECT shard FROM outbox WHERE key = $1 LIMIT 1`, key)
 		}
-		r, err := w.store.ReadKeys(t.Context(), storage.ReadKeysParams{Keys: []storage.KeyRead{
-			{Shard: shard("short"), Key: "short", From: 1, To: 52, Limit: 5},
-			{Shard: shard("long"), Key: "long", From: 11, To: 52, Limit: 2},
-		}})
+		r, err := parts.Of(w.store).ReadKeys(t.Context(),
+			eventstore.ReadKeysParams{Keys: []eventstore.KeyRead{
+				{Shard: shard("short"), Key: "short", From: 1, To: 52, Limit: 5},
+				{Shard: shard("long"), Key: "long", From: 11, To: 52, Limit: 2},
+			}})
 		w.must(err)
 		var seqs []int64
 		for _, item := range r.Items {

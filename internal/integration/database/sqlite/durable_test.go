@@ -11,10 +11,12 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/memdir"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // openAlone returns a world whose pool has one connection, with a journal mode and a sync level.
@@ -74,8 +76,8 @@ func TestRelaySyncsTheProgramsOwnCommitBeforeItPublishes(t *testing.T) {
 			w.must(err)
 			w.must(w.tryEnqueue(thing("key", 1)))
 			relay := storage.ID{1}
-			_, err = w.store.Join(t.Context(),
-				storage.JoinParams{Relay: relay, Lease: eventually.Patience})
+			_, err = parts.Of(w.store).Join(t.Context(),
+				eventstore.JoinParams{Relay: relay, Lease: eventually.Patience})
 			w.must(err)
 			logSize := func() int64 {
 				info, err := os.Stat(w.path + "-wal")
@@ -83,12 +85,12 @@ func TestRelaySyncsTheProgramsOwnCommitBeforeItPublishes(t *testing.T) {
 				return info.Size()
 			}
 
-			p := storage.ReadParams{MaxBytes: 1 << 20}
+			p := eventstore.ReadParams{MaxBytes: 1 << 20}
 			for shard := range int32(events.Shards) {
-				p.Shards = append(p.Shards, storage.ShardRead{Shard: shard, Limit: 10})
+				p.Shards = append(p.Shards, eventstore.ShardRead{Shard: shard, Limit: 10})
 			}
 			before := logSize()
-			read, err := w.store.Read(t.Context(), p)
+			read, err := parts.Of(w.store).Read(t.Context(), p)
 			w.must(err)
 			if hasSynced := logSize() > before; len(read.Items) != 1 || hasSynced != wantsSync {
 				t.Errorf("%s: got %d events and a commit: %t, want 1 and %t",

@@ -12,12 +12,15 @@ import (
 	"testing"
 
 	"github.com/ncruces/go-sqlite3/driver"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"modernc.org/sqlite"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
-	"modernc.org/sqlite"
 )
 
 // TestAFullDiskLosesNothing limits the size of the file instead of the disk's.
@@ -97,13 +100,15 @@ func (w *world) backup() string {
 
 // checked is a store that counts how often the relay has looked whether the database went back.
 type checked struct {
-	storage.Store
+	*storetest.Store
 	checks atomic.Int64
 }
 
+func (s *checked) Parts() storage.Parts { return s.ReplacedBy(s) }
+
 func (s *checked) Check(
-	ctx context.Context, p storage.CheckParams,
-) (storage.CheckResult, error) {
+	ctx context.Context, p eventstore.CheckParams,
+) (eventstore.CheckResult, error) {
 	defer s.checks.Add(1)
 	return s.Store.Check(ctx, p)
 }

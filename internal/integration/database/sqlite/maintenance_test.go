@@ -8,7 +8,8 @@ import (
 	"time"
 
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -29,7 +30,7 @@ func TestTheLongestRetentionOfADayCounts(t *testing.T) {
 			SELECT 0, i, randomblob(16), 'thing.happened', 1, 'things', '', x'', 'text/plain', 0, 0,
 				` + now + ` - (12001 - i) * 60000000 FROM number`) // one a minute
 		left := func() int {
-			_, err := store.Maintain(t.Context(), storage.MaintainParams{})
+			_, err := parts.Of(store).Maintain(t.Context(), eventstore.MaintainParams{})
 			w.must(err)
 			return query[int](w, `SELECT count(*) FROM app_outbox_sent`)
 		}
@@ -54,7 +55,7 @@ func TestTheWriteAheadLogIsEmptied(t *testing.T) {
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		maintain := func() {
-			_, err := w.store.Maintain(t.Context(), storage.MaintainParams{})
+			_, err := parts.Of(w.store).Maintain(t.Context(), eventstore.MaintainParams{})
 			w.must(err)
 		}
 		relay := w.run(w.store, publisherFunc(func(context.Context, *outbox.Message) error {
@@ -89,9 +90,10 @@ func TestAClockThatIsSetBack(t *testing.T) {
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		dead := outbox.ID{1}
-		_, err := w.store.Join(t.Context(), storage.JoinParams{Relay: dead, Lease: time.Minute})
+		_, err := parts.Of(w.store).Join(t.Context(),
+			eventstore.JoinParams{Relay: dead, Lease: time.Minute})
 		w.must(err)
-		_, err = w.store.Take(t.Context(), storage.TakeParams{Relay: dead, Max: 16})
+		_, err = parts.Of(w.store).Take(t.Context(), eventstore.TakeParams{Relay: dead, Max: 16})
 		w.must(err)
 		w.exec(`UPDATE outbox_relay SET expires_at = expires_at + 3600000000`)
 		relay := w.run(w.store, &outboxtest.RecordingPublisher{}, quick())

@@ -9,9 +9,11 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 )
 
 // compiler is a connector that counts the generated statements that its connections compile, and
@@ -74,7 +76,8 @@ func (w *world) work() (int, error) {
 		if _, err := w.store.Enqueue(ctx, tx, events.ThingHappenedV1{Entity: "a"}); err != nil {
 			return err
 		}
-		_, err := w.store.Claim(ctx, tx, inboxstore.ClaimParams{Consumer: "c", Event: uuid.New()})
+		_, err := parts.Of(w.store).Inbox.Claim(ctx, tx,
+			consumerstore.ClaimParams{Consumer: "c", Event: uuid.New()})
 		return err
 	})
 	if err != nil {
@@ -84,11 +87,11 @@ func (w *world) work() (int, error) {
 }
 
 func (w *world) readAll() (int, error) {
-	p := storage.ReadParams{MaxBytes: 1 << 20}
+	p := eventstore.ReadParams{MaxBytes: 1 << 20}
 	for shard := range int32(64) {
-		p.Shards = append(p.Shards, storage.ShardRead{Shard: shard, Limit: 100})
+		p.Shards = append(p.Shards, eventstore.ShardRead{Shard: shard, Limit: 100})
 	}
-	r, err := w.store.Read(w.Context(), p)
+	r, err := parts.Of(w.store).Read(w.Context(), p)
 	return len(r.Items), err
 }
 

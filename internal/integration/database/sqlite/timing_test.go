@@ -13,8 +13,10 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -28,7 +30,7 @@ func TestManyHeldKeysGoOnAsABacklog(t *testing.T) {
 		w := newWorld(t, driver)
 		const keys, each = 2000, 5
 		w.insert(keys*each, keys)
-		store := &counting{Store: w.store}
+		store := &counting{Store: storetest.Of(w.store)}
 		recording := &outboxtest.RecordingPublisher{}
 		var up atomic.Bool
 		config := quick()
@@ -97,7 +99,7 @@ func TestABackupIsRestoredUnderARelay(t *testing.T) {
 					w := newWorld(t, driver)
 					recording := &outboxtest.RecordingPublisher{}
 					g := &gate{next: recording}
-					store := &checked{Store: w.store}
+					store := &checked{Store: storetest.Of(w.store)}
 					relay := w.run(store, g, quick())
 					w.enqueue(things(10)...)
 					eventually.Equal(w, "the relay has settled",
@@ -146,8 +148,8 @@ func TestARelayJoinsWhileOthersWrite(t *testing.T) {
 		}
 		impatient := w.again(strings.Replace(settings, "10000", "0", 1)).store
 		for i := range 40 {
-			relay := storage.JoinParams{Relay: outbox.ID{byte(i)}, Lease: eventually.Patience}
-			if _, err := impatient.Join(t.Context(), relay); err != nil {
+			relay := eventstore.JoinParams{Relay: outbox.ID{byte(i)}, Lease: eventually.Patience}
+			if _, err := parts.Of(impatient).Join(t.Context(), relay); err != nil {
 				t.Errorf("relay %d: %v", i, err)
 			}
 		}

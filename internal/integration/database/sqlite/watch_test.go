@@ -7,7 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 )
 
 // listen counts a listener's rings until stop is called or the test ends.
@@ -15,7 +16,7 @@ func (w *world) listen() (rings *atomic.Int32, stop func()) {
 	ctx, stop := context.WithCancel(w.Context())
 	rings, ready := new(atomic.Int32), make(chan struct{})
 	go func() {
-		_, _ = w.store.Listen(ctx, storage.ListenParams{
+		_, _ = parts.Of(w.store).Listen(ctx, eventstore.ListenParams{
 			Ready: func() { close(ready) }, Ring: func() { rings.Add(1) },
 		})
 	}()

@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -59,14 +60,14 @@ func mixedEvents() (events []outbox.Event) {
 func checkPending(t *testing.T, s storesuite.Store, events []outbox.Event, ids []outbox.ID) {
 	want, err := outbox.Encode(t.Context(), storesuite.Shards, events)
 	must(t, err)
-	found, err := s.FindEvents(t.Context(),
-		storage.FindEventsParams{State: storage.StatePending, Limit: 1000, Payloads: true})
+	found, err := parts.Of(s).FindEvents(t.Context(),
+		eventstore.FindEventsParams{State: eventstore.StatePending, Limit: 1000, Payloads: true})
 	must(t, err)
 	if len(found.Events) != len(events) || len(ids) != len(events) {
 		t.Fatalf("got %d rows and %d ids, want %d", len(found.Events), len(ids), len(events))
 	}
 
-	slices.SortFunc(found.Events, func(a, b storage.EventStatus) int {
+	slices.SortFunc(found.Events, func(a, b eventstore.EventStatus) int {
 		return cmp.Compare(slices.Index(ids, a.ID), slices.Index(ids, b.ID))
 	})
 	const format = "%s %s in shard %d with the key %q: %s"

@@ -7,10 +7,13 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -46,7 +49,7 @@ func TestServersBrowserInvestigatesAndReplays(t *testing.T) {
 	b.press("schema fixed\r")
 	b.sees("3 of 3")
 	b.inspect("progress")
-	b.want("dead letters", b.count(storage.StateDead), 5)
+	b.want("dead letters", b.count(eventstore.StateDead), 5)
 
 	b.press("/" + secret + "-7\r")
 	b.sees("stored under this key")
@@ -79,7 +82,7 @@ func TestServersBrowserInvestigatesAndReplays(t *testing.T) {
 	b.open("dead?older=soon", "Check your input")
 	b.inspect("narrow-error")
 
-	slow := slowStore{b.Store, make(chan struct{})}
+	slow := slowStore{storetest.Of(b.Store), make(chan struct{})}
 	b.serve(slow)
 	b.open("dead", "Searching…")
 	close(slow.release)
@@ -163,7 +166,7 @@ func TestServersBrowserNarrowsAGroupAndKeepsItsTicks(t *testing.T) {
 	b.click("[value='dead replay']")
 	b.submitReason("corrected")
 	b.sees("6 of 6")
-	b.want("dead letters", b.count(storage.StateDead), 9)
+	b.want("dead letters", b.count(eventstore.StateDead), 9)
 }
 
 func TestServersBrowserFollowsWaitingWorkToItsBlocker(t *testing.T) {
@@ -185,7 +188,7 @@ func TestServersBrowserWorksBehindATLSProxy(t *testing.T) {
 	w := newWorld(t, "sqlite/payments")
 	w.kill(sample.Placed, 2)
 	w.tlsHost = proxyName
-	w.serve(w.Store)
+	w.serve(parts.Of(w.Store))
 	b := newBrowser(w)
 	b.call("Security.setIgnoreCertificateErrors", object{"ignore": true}) // it is self-signed
 

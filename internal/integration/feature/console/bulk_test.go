@@ -12,9 +12,11 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -30,11 +32,11 @@ func TestBulkActionRunsOnceAcrossReplicas(t *testing.T) {
 			clicks.Go(func() { counted.submit().has("4 of 4", "finished") })
 		}
 		clicks.Wait()
-		w.want("pending", w.count(storage.StatePending), 4)
+		w.want("pending", w.count(eventstore.StatePending), 4)
 
 		w.kill(sample.Placed, 0)
 		counted.submit().has("4 of 4")
-		w.want("dead after resubmitting", w.count(storage.StateDead), 7)
+		w.want("dead after resubmitting", w.count(eventstore.StateDead), 7)
 		w.want("audit", w.logged("dead replay"), "[on-call, ticket 7, 4]")
 		w.want("early ends", w.logged("dead replay ended"), "[]")
 	})
@@ -105,8 +107,8 @@ func TestBulkActionReportsAShutdownToOtherReplicas(t *testing.T) {
 	for _, replica := range w.replicas {
 		replica.Close()
 	}
-	w.serve(w.Store)
-	running.finished().has("shut down", fmt.Sprint(w.count(storage.StatePending), " of 60"))
+	w.serve(parts.Of(w.Store))
+	running.finished().has("shut down", fmt.Sprint(w.count(eventstore.StatePending), " of 60"))
 }
 
 func TestBulkRetryMakesOnlyFailedEventsDue(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 type columns = map[string]any
@@ -65,7 +65,7 @@ func (r row) eventColumns(position int) (table string, _ columns) {
 	if r.list == "dead" {
 		maps.Copy(c, columns{
 			"created_at": r.enqueued(), "died_at": at, "available_at": never{},
-			"policy": storage.Policy{Strict: true}.String(),
+			"policy": eventstore.Policy{Strict: true}.String(),
 		})
 	}
 	return "outbox", c
@@ -75,7 +75,7 @@ func (r row) eventColumns(position int) (table string, _ columns) {
 func (r row) messageColumns(c columns) columns {
 	maps.Copy(c, columns{
 		"type": r.typeName, "version": r.version, "topic": r.topic, "key": r.key,
-		"payload": []byte("{}"), "content_type": storage.ContentType, "headers": r.headers(),
+		"payload": []byte("{}"), "content_type": eventstore.ContentType, "headers": r.headers(),
 	})
 	return c
 }

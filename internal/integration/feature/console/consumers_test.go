@@ -8,7 +8,8 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
 )
 
 func TestHeldReplaysAreListedWithTheirCause(t *testing.T) {
@@ -27,7 +28,7 @@ func TestHeldReplaysAreListedWithTheirCause(t *testing.T) {
 				return errors.New("still broken")
 			}
 			return nil
-		}).(inboxstore.Maintained)
+		}).(inbox.Maintained)
 		w.must(consumer.Upkeep(w.Context()))
 		problem := []string{"wait for message " + first, "replay --consumer " + name + " " + first}
 		w.printStatus().has(problem...).has("still broken")
@@ -45,9 +46,11 @@ func TestCommandsDeleteTheHoldThatTheyEmpty(t *testing.T) {
 		const write = " --write --reason test"
 		holds := func() int {
 			r, err := w.Store.(interface {
-				ListHolds(context.Context, inboxstore.ListHoldsParams) (inboxstore.ListHoldsResult,
+				ListHolds(context.Context,
+					consumerstore.ListHoldsParams) (consumerstore.ListHoldsResult,
 					error)
-			}).ListHolds(w.Context(), inboxstore.ListHoldsParams{Consumer: "shipping", Limit: 10})
+			}).ListHolds(
+				w.Context(), consumerstore.ListHoldsParams{Consumer: "shipping", Limit: 10})
 			w.must(err)
 			return len(r.Holds)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/demo/shop"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/demo/shop/events"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/console"
 )
@@ -23,7 +24,7 @@ func newShopWorld(t *testing.T) (*world, *shop.Shop) {
 
 	w.Service = &sample.Service{Store: s.Store}
 	w.access.Store(&console.Access{Actor: "on-call", Write: true, Reveal: true})
-	w.serve(w.Store)
+	w.serve(parts.Of(w.Store))
 	return w, s
 }
 

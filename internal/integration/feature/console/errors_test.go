@@ -16,16 +16,20 @@ import (
 
 	"github.com/google/uuid"
 	_ "github.com/jackc/pgx/v5/stdlib"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/tracing"
 )
 
@@ -207,9 +211,10 @@ func TestErrorsAndSearchTermsOfOlderReleasesAreMasked(t *testing.T) {
 		_, err := db.ExecContext(t.Context(), "UPDATE "+table+" SET last_error = 'old "+email+"'")
 		w.must(err)
 	}
-	_, err := w.Store.RecordAction(t.Context(), storage.RecordActionParams{Action: storage.Action{
-		ID: uuid.New(), Actor: "a", Command: "dead replay", Selection: "key=a error=" + email,
-	}})
+	_, err := parts.Of(w.Store).RecordAction(t.Context(),
+		eventstore.RecordActionParams{Action: eventstore.Action{
+			ID: uuid.New(), Actor: "a", Command: "dead replay", Selection: "key=a error=" + email,
+		}})
 	w.must(err)
 	w.cli("log").has("key=[personal data]").lacks(email)
 	for group, id := range map[string]string{"inbox": parked, "dead": dead, "jobs": job} {
@@ -233,6 +238,8 @@ func (lookup) OutboxJob() jobs.Spec { return jobs.Spec{Type: lookupType} }
 
 // withLookup is a store that knows a job whose only personal data is in its result.
 type withLookup struct{ *events.Store }
+
+func (s withLookup) Parts() storage.Parts { return storetest.WithCatalogue(s.Store, s) }
 
 func (withLookup) JobTypes() []*jobs.Type { return []*jobs.Type{lookupType} }
 

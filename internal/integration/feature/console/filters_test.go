@@ -10,11 +10,14 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/members"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // criterion is one value of a filter, as an operator types it, and the rows that it selects.
@@ -89,7 +92,7 @@ func eachList(t *testing.T, engine string, test func(p *population, list string)
 type storeFilter struct {
 	events   storage.Filter
 	consumer string
-	jobs     jobstore.Filter
+	jobs     jobs.Filter
 }
 
 // fieldCase sets one field in each of the filters that have it.
@@ -104,12 +107,12 @@ func fieldCases(rows []row) map[string]fieldCase {
 		ids = append(ids, r.id)
 	}
 	shared := func(f storage.Filter) storeFilter {
-		return storeFilter{events: f, jobs: jobstore.Filter{
+		return storeFilter{events: f, jobs: jobs.Filter{
 			IDs: f.IDs, Type: f.Type, Version: int(f.Version), Key: f.Key, Header: f.Header,
 			Error: f.Error, ErrorParts: f.ErrorParts, Since: f.Since, Before: f.Before,
 		}}
 	}
-	ofJobs := func(f jobstore.Filter) storeFilter { return storeFilter{jobs: f} }
+	ofJobs := func(f jobs.Filter) storeFilter { return storeFilter{jobs: f} }
 	inState := func(states ...string) func(row) bool {
 		return func(r row) bool { return slices.Contains(states, r.state) }
 	}
@@ -130,11 +133,11 @@ func fieldCases(rows []row) map[string]fieldCase {
 		"Before":     {shared(storage.Filter{Before: hours(-lowerLimit).time()}), as("older")},
 		"Since":      {shared(storage.Filter{Since: hours(-upperLimit).time()}), as("newer")},
 		"Consumer":   {storeFilter{consumer: usualOwner}, as("consumer")},
-		"Queue":      {ofJobs(jobstore.Filter{Queue: usualOwner}), as("queue")},
-		"State":      {ofJobs(jobstore.Filter{State: jobs.StateDead}), isDead},
-		"Retrying":   {ofJobs(jobstore.Filter{Retrying: true}), inState("retrying")},
-		"Cancelled":  {ofJobs(jobstore.Filter{Cancelled: new(true)}), inState("cancelled")},
-		"Unfinished": {ofJobs(jobstore.Filter{Unfinished: true}), isUnfinished},
+		"Queue":      {ofJobs(jobs.Filter{Queue: usualOwner}), as("queue")},
+		"State":      {ofJobs(jobs.Filter{State: jobs.StateDead}), isDead},
+		"Retrying":   {ofJobs(jobs.Filter{Retrying: true}), inState("retrying")},
+		"Cancelled":  {ofJobs(jobs.Filter{Cancelled: new(true)}), inState("cancelled")},
+		"Unfinished": {ofJobs(jobs.Filter{Unfinished: true}), isUnfinished},
 	}
 }
 
@@ -147,7 +150,7 @@ func checkStoreFilters(p *population, list string) {
 		fields = members.Fields[inboxstore.Filter]()
 		exempt["State"] = "it chooses between these two lists"
 	case "jobs":
-		fields = members.Fields[jobstore.Filter]()
+		fields = members.Fields[jobs.Filter]()
 		exempt["After"] = "it continues a list"
 		exempt["Payloads"], exempt["MaxPayload"] = "it selects no rows", "it selects no rows"
 	}
@@ -181,8 +184,8 @@ func (p *population) readFromStore(list string, f storeFilter) (ids []string, co
 		return ids, len(ids) // no count of jobs takes a filter
 	}
 
-	found, err := p.Store.FindEvents(p.Context(),
-		storage.FindEventsParams{State: storage.State(list), Filter: f.events, Limit: 100})
+	found, err := parts.Of(p.Store).FindEvents(p.Context(),
+		eventstore.FindEventsParams{State: eventstore.State(list), Filter: f.events, Limit: 100})
 	p.must(err)
 	for _, e := range found.Events {
 		ids = append(ids, e.ID.String())
@@ -191,8 +194,8 @@ func (p *population) readFromStore(list string, f storeFilter) (ids []string, co
 		return ids, len(ids) // stores do not count published events
 	}
 
-	counts, err := p.Store.CountEvents(p.Context(),
-		storage.CountEventsParams{State: storage.State(list), Filter: f.events})
+	counts, err := parts.Of(p.Store).CountEvents(p.Context(),
+		eventstore.CountEventsParams{State: eventstore.State(list), Filter: f.events})
 	p.must(err)
 	for _, c := range counts.Counts {
 		counted += c.Events
@@ -201,7 +204,7 @@ func (p *population) readFromStore(list string, f storeFilter) (ids []string, co
 }
 
 func (p *population) readMessages(f storeFilter, s inboxstore.State) (ids []string, counted int) {
-	store := p.Store.(inboxstore.Operator)
+	store := p.Store.(consumerstore.Operator)
 	filter := inboxstore.Filter{Filter: f.events, Consumer: f.consumer, State: s}
 	found, err := store.ListDeadMessages(p.Context(),
 		inboxstore.ListDeadMessagesParams{Filter: filter, Limit: 100})
@@ -211,7 +214,7 @@ func (p *population) readMessages(f storeFilter, s inboxstore.State) (ids []stri
 	}
 
 	counts, err := store.CountDeadMessages(p.Context(),
-		inboxstore.CountDeadMessagesParams{Filter: filter})
+		consumerstore.CountDeadMessagesParams{Filter: filter})
 	p.must(err)
 	for _, c := range counts.Counts {
 		counted += c.Messages

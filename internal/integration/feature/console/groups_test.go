@@ -12,10 +12,13 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // killWith enqueues an event for each error, and makes it a dead letter with that error.
@@ -53,7 +56,7 @@ func TestFailureGroupLeadsOnlyToItsOwnRows(t *testing.T) {
 		w.get(confirmation("dead discard", groups[1]) + "&row=" + ticked).has("Nothing to change")
 		w.get(confirmation("dead discard", groups[0]) + "&row=" + ticked).submit().has("1 of 1")
 		w.get(confirmation("dead discard", groups[1])).submit().has("2 of 2")
-		w.want("dead letters", w.count(storage.StateDead), 3)
+		w.want("dead letters", w.count(eventstore.StateDead), 3)
 		w.get("dead").lacks(ids[1], ids[3])
 		w.want("audit", w.selections("dead discard")[0],
 			`type=order.received@1 topic=shop.orders like="closed at … today"`)
@@ -105,8 +108,8 @@ func TestDatabaseTakesThePartsOfAnErrorLiterally(t *testing.T) {
 		ids := w.killWith(texts...)
 
 		for i, sign := range signs {
-			found, err := w.Store.FindEvents(w.Context(), storage.FindEventsParams{
-				State: storage.StateDead, Limit: 99,
+			found, err := parts.Of(w.Store).FindEvents(w.Context(), eventstore.FindEventsParams{
+				State: eventstore.StateDead, Limit: 99,
 				Filter: storage.Filter{ErrorParts: []string{"<" + sign + ">", "hosts"}},
 			})
 			w.must(err)
@@ -133,7 +136,7 @@ func TestDatabaseAppliesTheWholePatternOfAGroup(t *testing.T) {
 		group := w.groups()[1]
 
 		var fetched int
-		w.serve(countingJobs{w.Store, &fetched})
+		w.serve(parts.Of(countingJobs{w.Store, &fetched}))
 		w.want("rows", w.listed(group), []string{rare})
 		w.get(confirmation("jobs discard", group)).has("<b>1 ")
 		if fetched == 0 || fetched > 100 {

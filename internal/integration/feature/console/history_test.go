@@ -12,7 +12,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -67,7 +67,7 @@ func TestHistoryOfAConsumedEventShowsWhatItsHandlerDid(t *testing.T) {
 	handle := func(charge uuid.UUID) string {
 		m := &outbox.Message{
 			ID: uuid.Must(uuid.NewV7()), Type: "charge.created", Version: 1, Topic: "charges",
-			Key: charge.String(), ContentType: storage.ContentType, CreatedAt: time.Now(),
+			Key: charge.String(), ContentType: eventstore.ContentType, CreatedAt: time.Now(),
 			Payload: fmt.Appendf(nil, `{"charge_id":%q}`, charge),
 		}
 		_, err := consumer.Handle(w.Context(), m)

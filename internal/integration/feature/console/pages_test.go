@@ -11,10 +11,12 @@ import (
 
 	"github.com/google/uuid"
 
-	payments "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestListsFilterAndPage(t *testing.T) {
@@ -60,7 +62,7 @@ func TestEventPageLinksCausesEffectsAndWaitingEvents(t *testing.T) {
 		w.want("published", w.get("published").ids(), []any{cause})
 		w.want("its effects", w.get("event?id="+cause.String()).ids(), []any{id})
 
-		w.serve(struct{ storage.Operator }{w.Store}) // a store without consumers or jobs
+		w.serve(struct{ eventstore.Operator }{parts.Of(w.Store)}) // a store without consumers or jobs
 		w.get("").is(200).lacks("Jobs", "Queues")
 		w.get("jobs").is(404)
 		w.get("confirm?do=inbox+replay").is(400).lacks("Parked")
@@ -70,7 +72,7 @@ func TestEventPageLinksCausesEffectsAndWaitingEvents(t *testing.T) {
 func TestSlowSearchAnswersBeforeItsResult(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "sqlite/payments")
-	ids, slow := w.kill(sample.Placed, 1), slowStore{w.Store, make(chan struct{})}
+	ids, slow := w.kill(sample.Placed, 1), slowStore{storetest.Of(w.Store), make(chan struct{})}
 	w.serve(slow)
 	p := w.request("dead", nil).is(200).has("Searching…")
 	close(slow.release)
@@ -78,19 +80,21 @@ func TestSlowSearchAnswersBeforeItsResult(t *testing.T) {
 }
 
 // uncountable is a store with consumers that cannot count its events.
-type uncountable struct{ *payments.Store }
+type uncountable struct{ *storetest.Store }
+
+func (s uncountable) Parts() storage.Parts { return s.ReplacedBy(s) }
 
 func (uncountable) CountEvents(
-	context.Context, storage.CountEventsParams,
-) (storage.CountEventsResult, error) {
-	return storage.CountEventsResult{}, errRefused
+	context.Context, eventstore.CountEventsParams,
+) (eventstore.CountEventsResult, error) {
+	return eventstore.CountEventsResult{}, errRefused
 }
 
 func TestPageOfEventsCountsNoOthers(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "sqlite/payments")
 	ids := w.kill(sample.Placed, 1)
-	w.serve(uncountable{w.Store.(*payments.Store)})
+	w.serve(uncountable{storetest.Of(w.Store)})
 	w.want("ids", w.get("dead").is(200).ids(), ids)
 }
 

@@ -12,8 +12,11 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/received"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // population is a set of rows in a database. It stores them with SQL, which can give a row any age,
@@ -44,9 +47,10 @@ func (w *world) newPopulation() *population {
 // in the shards that a relay has created, and events park settles on behalf of a shard's owner.
 func (w *world) ownShards() {
 	relay := uuid.New()
-	_, err := w.Store.Join(w.Context(), storage.JoinParams{Relay: relay, Lease: time.Hour})
+	_, err := parts.Of(w.Store).Join(w.Context(),
+		eventstore.JoinParams{Relay: relay, Lease: time.Hour})
 	w.must(err)
-	_, err = w.Store.Take(w.Context(), storage.TakeParams{Relay: relay, Max: 1024})
+	_, err = parts.Of(w.Store).Take(w.Context(), eventstore.TakeParams{Relay: relay, Max: 1024})
 	w.must(err)
 }
 
@@ -128,7 +132,7 @@ func (p *population) holds() (statements []string) {
 	for _, r := range p.rows {
 		switch {
 		case r.list == "waiting" && r.hasFailed:
-			id, key := received.HoldOf(&storage.Message{ID: r.id, Key: r.key}, false)
+			id, key := received.HoldOf(&outbox.Message{ID: r.id, Key: r.key}, false)
 			selects = append(selects, fmt.Sprintf(
 				"SELECT consumer, %s, %s, number, 1, %s FROM %sinbox_dead WHERE event_id = %s",
 				p.literal(id), p.literal(key), p.literal(hours(1)), p.prefix, p.literal(r.id)))

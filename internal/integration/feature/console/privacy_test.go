@@ -14,13 +14,17 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestPersonalDataIsMaskedUntilRevealed(t *testing.T) {
@@ -72,25 +76,27 @@ func TestPersonalDataIsMaskedUntilRevealed(t *testing.T) {
 	})
 }
 
-type unaudited struct{ storage.Operator }
+type unaudited struct{ *storetest.Store }
+
+func (s unaudited) Parts() storage.Parts { return s.ReplacedBy(s) }
 
 func (unaudited) RecordAction(
-	context.Context, storage.RecordActionParams,
-) (storage.RecordActionResult, error) {
-	return storage.RecordActionResult{}, errors.New("disk full")
+	context.Context, eventstore.RecordActionParams,
+) (eventstore.RecordActionResult, error) {
+	return eventstore.RecordActionResult{}, errors.New("disk full")
 }
 
 func TestNothingIsRevealedOrChangedWithoutAnAuditEntry(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "sqlite/payments")
 	id := w.kill(sample.Placed, 1)[0]
-	w.serve(unaudited{w.Store})
+	w.serve(unaudited{storetest.Of(w.Store)})
 	w.post("reveal", "reason=x&back=dead").is(503).lacks(secret)
 	w.get("event?id=" + id).is(503).lacks(secret)
 	w.get("confirm?do=dead+discard").is(503).lacks(secret)
 	w.post("hide", "back=")
 	w.get("confirm?do=dead+discard").submit().is(503)
-	w.want("dead letters", w.count(storage.StateDead), 1)
+	w.want("dead letters", w.count(eventstore.StateDead), 1)
 }
 
 // declaredRoutes returns the routes in the console's source, such as "GET event".
@@ -155,7 +161,8 @@ func TestEveryPageThatShowsPersonalDataIsAudited(t *testing.T) {
 // an audit entry.
 func (w *world) showsPersonalData(route, form string) bool {
 	entries := func() map[string]int {
-		r, err := w.Store.ListActions(w.Context(), storage.ListActionsParams{Limit: 1000})
+		r, err := parts.Of(w.Store).ListActions(w.Context(),
+			eventstore.ListActionsParams{Limit: 1000})
 		w.must(err)
 		counts := map[string]int{}
 		for _, a := range r.Actions {

@@ -15,8 +15,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
@@ -96,9 +95,9 @@ func TestStalledWorkIsListedWithItsReason(t *testing.T) {
 		w.post("reveal", "reason=x&back=failures").has("bounced").lacks(markup)
 		w.get("confirm?do=jobs+run-now&state=retrying").submit().has("2 of 2")
 
-		store := w.Store.(storage.ProcessStore)
+		store := w.Store.(eventstore.ProcessStore)
 		reports, err := store.ListProcesses(w.Context())
-		w.must(cmp.Or(err, store.SaveProcess(w.Context(), storage.Process{ID: reports[0].ID})))
+		w.must(cmp.Or(err, store.SaveProcess(w.Context(), eventstore.Process{ID: reports[0].ID})))
 		w.get("?all=1").lacks("Processes")
 	})
 }
@@ -171,9 +170,9 @@ func TestPauseIsAuthorisedAndAudited(t *testing.T) {
 }
 
 // hold stores a message of an unknown version, and its successor.
-func (w *world) hold() (ids []string, _ inboxstore.Retrier) {
+func (w *world) hold() (ids []string, _ *inbox.Retrier) {
 	h := w.Consumer("shipping", func(sample.Order) error { return nil })
-	retrier := inbox.NewRetrier(h, inboxstore.RetryConfig{Attempt: func(
+	retrier := inbox.NewRetrier(h, inbox.RetryConfig{Attempt: func(
 		ctx context.Context, m *outbox.Message, _ int,
 	) (inbox.Outcome, time.Duration, error) {
 		outcome, err := h.Handle(ctx, m)
@@ -183,12 +182,12 @@ func (w *world) hold() (ids []string, _ inboxstore.Retrier) {
 	for _, version := range []int32{2, 1} {
 		m := &outbox.Message{
 			ID: uuid.New(), Type: sample.Placed.Name, Version: version, Topic: sample.Placed.Topic,
-			Key: "order-1", ContentType: storage.ContentType, CreatedAt: time.Now(),
+			Key: "order-1", ContentType: eventstore.ContentType, CreatedAt: time.Now(),
 			Payload: []byte(`{"sku":"TEA","quantity":1,"total":1,"email":""}`),
 		}
 		all, ids = append(all, m), append(ids, m.ID.String())
 	}
-	w.must(h.(inboxstore.Maintained).Upkeep(w.Context()))
+	w.must(h.(inbox.Maintained).Upkeep(w.Context()))
 	_, cause := h.Handle(w.Context(), all[0])
 	n, err := retrier.Store(w.Context(), all[0], cause, time.Hour, all[1])
 	w.must(err)

@@ -15,7 +15,8 @@ import (
 	postgresql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/personal/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/members"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
@@ -74,7 +75,7 @@ func checkRelayRetentions(p *population) {
 	}
 	p.fill(tablesOfLists["published"], rows)
 
-	_, err := p.Store.Maintain(p.Context(), storage.MaintainParams{})
+	_, err := parts.Of(p.Store).Maintain(p.Context(), eventstore.MaintainParams{})
 	p.must(err)
 	p.wantChanged("the relay's maintenance", where(p.rows, func(r row) bool {
 		retention := retentionOf[r.list]

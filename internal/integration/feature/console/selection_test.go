@@ -10,9 +10,11 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -31,7 +33,7 @@ func (s countingJobs) JobTypes() []*jobs.Type {
 }
 
 func (s countingJobs) JobStore() jobstore.DB {
-	db := s.Store.(jobs.Store).JobStore()
+	db := parts.Of(s.Store.(jobs.Store)).Jobs
 	return countingDB{db, s.fetched}
 }
 
@@ -113,7 +115,7 @@ func TestListOfJobsContinuesBetweenTheTableAndItsIndex(t *testing.T) {
 		w.enqueueJob(events.ReceiptSendV1{ChargeID: uuid.Max})
 		w.addDoneJobs()
 		w.execute("UPDATE job SET state = 'ready' WHERE seq <= 1500 OR seq % 2 = 0 AND seq > 2600")
-		list := func(f jobstore.Filter) (seqs []int64) {
+		list := func(f jobs.Filter) (seqs []int64) {
 			for j, err := range jobs.OperatorOf(w.Store.(jobs.Store)).List(w.Context(), f) {
 				if w.must(err); j.State == jobs.StateReady {
 					seqs = append(seqs, j.Seq)
@@ -121,8 +123,8 @@ func TestListOfJobsContinuesBetweenTheTableAndItsIndex(t *testing.T) {
 			}
 			return seqs
 		}
-		want := list(jobstore.Filter{})
-		for _, f := range []jobstore.Filter{
+		want := list(jobs.Filter{})
+		for _, f := range []jobs.Filter{
 			{State: jobs.StateReady}, {Unfinished: true, Payloads: true},
 			{State: jobs.StateReady, Before: time.Now().Add(time.Hour)},
 		} {
@@ -150,7 +152,7 @@ func newStandbyWorld(t *testing.T) (_ *world, event, job string) {
 	w.Service, _ = sample.Open(t.Context(), w.fixture, standby.URLOf(db)) // it cannot migrate
 	t.Cleanup(w.Close)
 	w.access.Store(&console.Access{Actor: "on-call"})
-	w.serve(w.Store)
+	w.serve(parts.Of(w.Store))
 	return w, event, job
 }
 

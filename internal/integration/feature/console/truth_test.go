@@ -12,12 +12,15 @@ import (
 
 	"github.com/google/uuid"
 	_ "github.com/jackc/pgx/v5/stdlib" // the driver "pgx"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func (w *world) engine() string { return strings.Split(w.fixture, "/")[0] }
@@ -132,18 +135,20 @@ func TestJobThatWasInterruptedTwiceIsSuspected(t *testing.T) {
 }
 
 // unanswering is a store whose outbox is behind a lock.
-type unanswering struct{ storage.Operator }
+type unanswering struct{ *storetest.Store }
+
+func (s unanswering) Parts() storage.Parts { return s.ReplacedBy(s) }
 
 func (unanswering) CountEvents(
-	context.Context, storage.CountEventsParams,
-) (storage.CountEventsResult, error) {
-	return storage.CountEventsResult{}, fmt.Errorf("count: %w", context.DeadlineExceeded)
+	context.Context, eventstore.CountEventsParams,
+) (eventstore.CountEventsResult, error) {
+	return eventstore.CountEventsResult{}, fmt.Errorf("count: %w", context.DeadlineExceeded)
 }
 
 func TestOverviewSaysThatALockMayKeepItFromMeasuring(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "sqlite/payments")
-	w.serve(unanswering{w.Store})
+	w.serve(unanswering{storetest.Of(w.Store)})
 	w.get("").has("cannot be updated", "A lock, such as that of a migration, may be the cause")
 }
 

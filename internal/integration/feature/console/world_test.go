@@ -22,14 +22,17 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/memdir"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // secret is part of every value that may be personal data.
@@ -77,11 +80,11 @@ func newWorld(t *testing.T, fixture string) *world {
 	w.must(err)
 	t.Cleanup(w.Close)
 	w.access.Store(&console.Access{Actor: "on-call", Write: true, Reveal: true})
-	w.serve(w.Store)
+	w.serve(parts.Of(w.Store))
 	return w
 }
 
-func (w *world) serve(store storage.Operator) {
+func (w *world) serve(store storage.Store) {
 	var turn atomic.Int32
 	var upstream [2]*url.URL
 	proxy := httptest.NewUnstartedServer(http.StripPrefix("/ops", &httputil.ReverseProxy{
@@ -138,8 +141,8 @@ func (w *world) enqueue(t outbox.EventType, key string, opts ...outbox.EnqueueOp
 	return id
 }
 
-func (w *world) count(state storage.State) (n int) {
-	r, err := w.Store.CountEvents(w.Context(), storage.CountEventsParams{State: state})
+func (w *world) count(state eventstore.State) (n int) {
+	r, err := parts.Of(w.Store).CountEvents(w.Context(), eventstore.CountEventsParams{State: state})
 	w.must(err)
 	for _, c := range r.Counts {
 		n += c.Events
@@ -149,7 +152,7 @@ func (w *world) count(state storage.State) (n int) {
 
 // drain runs a relay until no event is pending.
 func (w *world) drain(broker sample.Broker) {
-	w.relay(broker, func() bool { return w.count(storage.StatePending) == 0 })
+	w.relay(broker, func() bool { return w.count(eventstore.StatePending) == 0 })
 }
 
 func (w *world) relay(broker sample.Broker, until func() bool) {
@@ -298,7 +301,7 @@ func (w *world) want(name string, got, want any) {
 
 // logged returns the audit entries of a command.
 func (w *world) logged(command string) (entries []string) {
-	r, err := w.Store.ListActions(w.Context(), storage.ListActionsParams{Limit: 1000})
+	r, err := parts.Of(w.Store).ListActions(w.Context(), eventstore.ListActionsParams{Limit: 1000})
 	w.must(err)
 	for _, a := range r.Actions {
 		if a.Command == command {
@@ -310,7 +313,7 @@ func (w *world) logged(command string) (entries []string) {
 
 // selections returns the selections in the audit entries of a command, newest first.
 func (w *world) selections(command string) (all []string) {
-	r, err := w.Store.ListActions(w.Context(), storage.ListActionsParams{Limit: 1000})
+	r, err := parts.Of(w.Store).ListActions(w.Context(), eventstore.ListActionsParams{Limit: 1000})
 	w.must(err)
 	for _, a := range r.Actions {
 		if a.Command == command {
@@ -322,16 +325,18 @@ func (w *world) selections(command string) (all []string) {
 
 // slowStore holds searches until release is closed.
 type slowStore struct {
-	storage.Operator
+	*storetest.Store
 	release chan struct{}
 }
 
+func (s slowStore) Parts() storage.Parts { return s.ReplacedBy(s) }
+
 func (s slowStore) FindEvents(
-	ctx context.Context, p storage.FindEventsParams,
-) (storage.FindEventsResult, error) {
+	ctx context.Context, p eventstore.FindEventsParams,
+) (eventstore.FindEventsResult, error) {
 	select {
 	case <-s.release:
 	case <-ctx.Done():
 	}
-	return s.Operator.FindEvents(ctx, p)
+	return s.Store.FindEvents(ctx, p)
 }

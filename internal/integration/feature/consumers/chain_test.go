@@ -12,8 +12,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/pgbouncerenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -102,15 +104,15 @@ func TestForgetReadsNoMoreOfALargerInbox(t *testing.T) {
 	t.Parallel()
 	pool, db := openPostgreSQL(t, func(*pgxpool.Config) {})
 	store := events.NewStore(pool)
-	p := inboxstore.ForgetParams{Consumer: "books", Retention: time.Hour, Limit: 200,
+	p := consumerstore.ForgetParams{Consumer: "books", Retention: time.Hour, Limit: 200,
 		AnyOrder: true}
-	var results []inboxstore.ForgetResult
+	var results []consumerstore.ForgetResult
 	for _, rows := range []int{1000, 10_000} {
 		execute(t, db, fmt.Sprintf(`TRUNCATE inbox; INSERT INTO inbox
 			SELECT CASE n %% 2 WHEN 0 THEN 'books' ELSE 'other' END, gen_random_uuid(),
 				now() - (n <= 100 OR n = %d)::integer * interval '1 day'
 			FROM generate_series(1, %[1]d) AS n`, rows))
-		r, err := store.Forget(t.Context(), p)
+		r, err := parts.Of(store).Inbox.Forget(t.Context(), p)
 		must(t, err)
 		r.Random = outbox.ID{}
 		results = append(results, r)
@@ -118,7 +120,7 @@ func TestForgetReadsNoMoreOfALargerInbox(t *testing.T) {
 	equal(t, "results", results[1], results[0])
 	equal(t, "forgotten", results[0].Forgotten, 50)
 	for p.After = results[1].Next; p.After != (outbox.ID{}); {
-		r, err := store.Forget(t.Context(), p)
+		r, err := parts.Of(store).Inbox.Forget(t.Context(), p)
 		must(t, err)
 		p.After = r.Next
 	}

@@ -13,13 +13,18 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/queries"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/tables"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
@@ -31,7 +36,9 @@ func TestInterruptedCommandFinishesItsBatchAndFreesItsKeys(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	var output strings.Builder
-	operate.Run(ctx, servicetest.OnStore(overtaken{Store: store, beforeDiscard: interrupt}),
+	operate.Run(ctx, servicetest.OnStore(overtaken{
+		Store: storetest.Of(store), beforeDiscard: interrupt,
+	}),
 		operate.Process{
 			Args:   strings.Fields("inbox discard --write --reason test " + all[0].ID.String()),
 			Stdout: &output, Stderr: io.Discard, User: "test",
@@ -64,7 +71,9 @@ func TestInterruptedCommandExplainsWhyItHasNotEnded(t *testing.T) {
 		case <-time.After(time.Minute):
 		}
 	})
-	operate.Run(ctx, servicetest.OnStore(overtaken{Store: store, beforeDiscard: awaitLine}),
+	operate.Run(ctx, servicetest.OnStore(overtaken{
+		Store: storetest.Of(store), beforeDiscard: awaitLine,
+	}),
 		operate.Process{
 			Args:   strings.Fields("inbox discard --write --reason test " + all[0].ID.String()),
 			Stdout: io.Discard, Stderr: stderr, User: "test",
@@ -83,8 +92,8 @@ func TestDiscardAfterAKilledCommandCountsNoAppliedMessage(t *testing.T) {
 	waiting := s.dead(inboxstore.Filter{State: inboxstore.StateWaiting})
 	i := consumer(store, inbox.Config{}, s.book)
 	must(t, i.Commands().ReserveKeys(t.Context(), waiting, true))
-	_, err := store.ParkWaitingMessages(t.Context(),
-		inboxstore.WaitingMessagesParams{Numbers: []int64{waiting[0].Number, waiting[1].Number}})
+	_, err := parts.Of(store).Inbox.ParkWaitingMessages(t.Context(),
+		consumerstore.WaitingMessagesParams{Numbers: []int64{waiting[0].Number, waiting[1].Number}})
 	must(t, err)
 	_, err = s.db.ExecContext(t.Context(),
 		"INSERT INTO inbox (consumer, event_id) VALUES ('books', $1)", all[1].ID)
@@ -124,13 +133,15 @@ func TestStatusNamesTheReservationOfAKilledCommand(t *testing.T) {
 
 // parkSpy records how many messages each transaction parks.
 type parkSpy struct {
-	*events.Store
+	*storetest.Store
 	parked []int
 }
 
+func (s *parkSpy) Parts() storage.Parts { return s.ReplacedBy(s) }
+
 func (s *parkSpy) ParkWaitingMessages(
-	ctx context.Context, p inboxstore.WaitingMessagesParams,
-) (inboxstore.WaitingMessagesResult, error) {
+	ctx context.Context, p consumerstore.WaitingMessagesParams,
+) (consumerstore.WaitingMessagesResult, error) {
 	r, err := s.Store.ParkWaitingMessages(ctx, p)
 	s.parked = append(s.parked, r.Changed)
 	return r, err
@@ -140,8 +151,8 @@ func (s *parkSpy) ParkWaitingMessages(
 func TestMySQLParksALargeKeyInOneTransaction(t *testing.T) {
 	t.Parallel()
 	db := mysqlenv.Migrated(t, fixtures.Schema("mysql/plain")).Open(t)
-	store := &parkSpy{Store: events.NewStore(db)}
-	s := &suite[*sql.Tx]{T: t, store: store, db: db}
+	store := &parkSpy{Store: storetest.Of(events.NewStore(db))}
+	s := &suite[*sql.Tx]{T: t, store: storetest.Typed[*sql.Tx](store), db: db}
 	s.offer(ofKey("k", 1)...)
 	const columns = "consumer, type, version, source, topic, `key`, payload, content_type, " +
 		"headers, created_at, attempts, last_error, blocking, replaying"
@@ -168,9 +179,9 @@ func TestMySQLLocksTheReplaysThatADiscardSkips(t *testing.T) {
 	tx, err := db.BeginTx(t.Context(), &sql.TxOptions{Isolation: sql.LevelReadCommitted})
 	must(t, err)
 	defer tx.Rollback()
-	statements := outboxdb.NewStatements(tables.Names{}, tables.Inbox, outboxdb.Own{})
-	must(t, outboxdb.New(tx, statements).CountDeadAsHandled(t.Context(),
-		outboxdb.CountDeadAsHandledParams{Numbers: []int64{replay.Number}, SkipReplays: 1}))
+	statements := queries.NewStatements(tables.Names{}, tables.Inbox, queries.Own{})
+	must(t, queries.New(tx, statements).CountDeadAsHandled(t.Context(),
+		query.CountDeadAsHandledParams{Numbers: []int64{replay.Number}, SkipReplays: true}))
 	var number int64
 	err = db.QueryRowContext(t.Context(),
 		"SELECT number FROM inbox_dead FOR UPDATE SKIP LOCKED").Scan(&number)

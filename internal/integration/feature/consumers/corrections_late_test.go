@@ -12,18 +12,21 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // In these tests, the handler would accept an original that arrives after its correction.
 
 func (c *correcting[Tx]) expectParked(payload string) inboxstore.DeadMessage {
 	c.Helper()
-	r, err := c.store.ListDeadMessages(c.Context(),
+	r, err := parts.Of(c.store).Inbox.ListDeadMessages(c.Context(),
 		inboxstore.ListDeadMessagesParams{Limit: 9, Payloads: true})
 	must(c.T, err)
 	if len(r.Messages) != 1 || numberIn(r.Messages[0].Payload) != payload {
@@ -34,7 +37,7 @@ func (c *correcting[Tx]) expectParked(payload string) inboxstore.DeadMessage {
 
 // sendChosen enqueues a payload as WithID does.
 func (c *correcting[Tx]) sendChosen(id outbox.ID, payload string) {
-	must(c.T, c.outbox.InsertRows(c.Context(), []storage.Row{{
+	must(c.T, storetest.Of(c.outbox).InsertRows(c.Context(), []storage.Row{{
 		ID: id, IsIDChosen: true, Type: "thing.happened", Version: 1, Topic: "things", Key: "k",
 		Payload: []byte(payload), Headers: []byte(`{"a":"b"}`),
 	}}))
@@ -107,13 +110,13 @@ func timed(id outbox.ID, payload string, second int) *outbox.Message {
 
 // storeWaiting stores messages as another replica does when their handler has failed.
 func (c *correcting[Tx]) storeWaiting(all ...*outbox.Message) {
-	var change inboxstore.ChangeHeldParams
+	var change consumerstore.ChangeHeldParams
 	for _, m := range all {
 		change.Add = append(change.Add,
 			inboxstore.DeadMessage{Message: *m, Consumer: "mail", Blocking: true, Replaying: true})
 	}
 	_, err := c.store.InTx(c.Context(), inboxstore.InTxParams[Tx]{Run: func(tx Tx) error {
-		_, err := c.store.ChangeHeld(c.Context(), tx, change)
+		_, err := parts.Of(c.store).Inbox.ChangeHeld(c.Context(), tx, change)
 		return err
 	}})
 	must(c.T, err)
@@ -154,7 +157,7 @@ func (c *correcting[Tx]) testResentOriginalFollows() {
 	c.fail(errForGood, "2")
 	c.fail(errRefused, "3")
 	mail := c.consumer("mail")
-	retrier := inbox.NewRetrier(mail, inboxstore.RetryConfig{Attempt: func(
+	retrier := inbox.NewRetrier(mail, inbox.RetryConfig{Attempt: func(
 		ctx context.Context, m *outbox.Message, _ int,
 	) (inbox.Outcome, time.Duration, error) {
 		outcome, err := mail.Handle(ctx, m)
@@ -207,8 +210,8 @@ func TestOnlyTimedMessagesCauseSearches(t *testing.T) {
 		all = append(all, untimed("0"))
 	}
 	c.storeWaiting(all...)
-	counter := &searchCounter{Store: c.store}
-	c.store = counter
+	counter := &searchCounter{Store: storetest.Of(c.store)}
+	c.store = storetest.Typed[pgx.Tx](counter)
 	c.expectOutcome(c.consumer("mail"), untimed("3"), inbox.OutcomeApplied)
 	equal(t, "searches", counter.searches, 0)
 
@@ -219,11 +222,13 @@ func TestOnlyTimedMessagesCauseSearches(t *testing.T) {
 
 // searchCounter counts the searches for particular dead messages, and can fail them.
 type searchCounter struct {
-	inbox.Store[pgx.Tx]
+	*storetest.Store
 	searches int
 	listed   int // messages, by any call
 	err      error
 }
+
+func (s *searchCounter) Parts() storage.Parts { return s.ReplacedBy(s) }
 
 func (s *searchCounter) ListDeadMessages(
 	ctx context.Context, p inboxstore.ListDeadMessagesParams,
@@ -245,8 +250,8 @@ func TestOnlyStoredIDsAreSearched(t *testing.T) {
 	c := newOnPostgreSQL(t, false)
 	c.fail(errForGood, "2")
 	c.expectOutcome(c.consumer("mail"), timed(c.id, "2", 2), inbox.OutcomeParked)
-	counter := &searchCounter{Store: c.store}
-	c.store = counter
+	counter := &searchCounter{Store: storetest.Of(c.store)}
+	c.store = storetest.Typed[pgx.Tx](counter)
 	mail := c.consumer("mail")
 	c.expectOutcome(mail, timed(uuid.New(), "3", 1), inbox.OutcomeApplied)
 	equal(t, "searches", counter.searches, 0)
@@ -278,8 +283,8 @@ func TestSetSearchesOnceForItsOriginals(t *testing.T) {
 				return nil
 			})
 	}
-	counter := &searchCounter{Store: c.store}
-	mail := inbox.New("mail", inbox.Store[pgx.Tx](counter),
+	counter := &searchCounter{Store: storetest.Of(c.store)}
+	mail := inbox.New("mail", storetest.Typed[pgx.Tx](counter),
 		map[string]inbox.Route[pgx.Tx]{"thing.happened@1": route}).Configure(unsplitSets(10))
 	var attempts []func(context.Context) (inbox.Outcome, error)
 	for _, payload := range []string{"3", "4", "5", "1", "6", "7"} {
@@ -310,9 +315,9 @@ func TestReplicaLearnsOfACorrection(t *testing.T) {
 	t.Parallel()
 	c := newOnPostgreSQL(t, false)
 	c.fail(errForGood, "2")
-	counter := &searchCounter{Store: c.store}
+	counter := &searchCounter{Store: storetest.Of(c.store)}
 	other := c.consumer("mail")
-	c.store = counter
+	c.store = storetest.Typed[pgx.Tx](counter)
 	mail := c.consumer("mail")
 	c.expectOutcome(mail, timed(uuid.New(), "3", 1), inbox.OutcomeApplied)
 	c.expectOutcome(other, timed(c.id, "2", 2), inbox.OutcomeParked)

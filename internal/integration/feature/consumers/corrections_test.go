@@ -13,11 +13,14 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // correcting is a service whose producer sends several payloads under one id.
@@ -113,7 +116,7 @@ func (c *correcting[Tx]) send(id outbox.ID, payload string, delay time.Duration)
 }
 
 func (c *correcting[Tx]) sendAt(id outbox.ID, payload string, due storage.Due) {
-	must(c.T, c.outbox.InsertRows(c.Context(), []storage.Row{{
+	must(c.T, storetest.Of(c.outbox).InsertRows(c.Context(), []storage.Row{{
 		ID: id, Type: "thing.happened", Version: 1, Topic: "things", Key: "k",
 		Payload: []byte(payload), Due: due,
 	}}))
@@ -123,7 +126,7 @@ func (c *correcting[Tx]) sendAt(id outbox.ID, payload string, due storage.Due) {
 // tick waits for the database's clock, which on SQLite counts milliseconds.
 func (c *correcting[Tx]) tick() {
 	now := func() time.Time {
-		r, err := c.outbox.Inspect(c.Context(), storage.InspectParams{})
+		r, err := parts.Of(c.outbox).Inspect(c.Context(), eventstore.InspectParams{})
 		must(c.T, err)
 		return r.Now
 	}
@@ -133,15 +136,15 @@ func (c *correcting[Tx]) tick() {
 
 // endDelays makes delayed events due.
 func (c *correcting[Tx]) endDelays() {
-	r, err := c.outbox.FindEvents(c.Context(),
-		storage.FindEventsParams{State: storage.StateDelayed, Limit: 10})
+	r, err := parts.Of(c.outbox).FindEvents(c.Context(),
+		eventstore.FindEventsParams{State: eventstore.StateDelayed, Limit: 10})
 	must(c.T, err)
 	for _, e := range r.Events {
 		must(c.T, c.outbox.(interface {
-			EndDelay(context.Context, storage.EventStatus) error
+			EndDelay(context.Context, eventstore.EventStatus) error
 		}).EndDelay(c.Context(), e))
 	}
-	_, err = c.outbox.EnqueueDue(c.Context(), storage.EnqueueDueParams{Limit: 10})
+	_, err = parts.Of(c.outbox).EnqueueDue(c.Context(), eventstore.EnqueueDueParams{Limit: 10})
 	must(c.T, err)
 }
 
@@ -276,7 +279,7 @@ func (c *correcting[Tx]) testLateOriginal() {
 	c.write("events", "replay", "--consumer", "mail", "--all")
 	c.drain()
 	equal(c.T, "effects of mail", c.applied("mail"), "[]")
-	parked, err := c.store.ListDeadMessages(c.Context(),
+	parked, err := parts.Of(c.store).Inbox.ListDeadMessages(c.Context(),
 		inboxstore.ListDeadMessagesParams{Limit: 9, Payloads: true})
 	must(c.T, err)
 	equal(c.T, "parked", len(parked.Messages), 1)
@@ -293,7 +296,7 @@ func (c *correcting[Tx]) testOverdueOriginal() {
 	c.fail(errForGood, "2") // mail would accept the original
 	c.sendAt(c.id, "1", storage.Due{At: time.Now().Add(-time.Hour)})
 	c.send(c.id, "2", 0)
-	_, err := c.outbox.EnqueueDue(c.Context(), storage.EnqueueDueParams{Limit: 10})
+	_, err := parts.Of(c.outbox).EnqueueDue(c.Context(), eventstore.EnqueueDueParams{Limit: 10})
 	must(c.T, err)
 	c.untilRows(2, "outbox")
 	c.drain()
@@ -303,8 +306,8 @@ func (c *correcting[Tx]) testOverdueOriginal() {
 
 func (c *correcting[Tx]) testEditedCopy() {
 	edit := func(payload string) {
-		r, err := c.outbox.FindEvents(c.Context(),
-			storage.FindEventsParams{State: storage.StateDead, Limit: 1})
+		r, err := parts.Of(c.outbox).FindEvents(c.Context(),
+			eventstore.FindEventsParams{State: eventstore.StateDead, Limit: 1})
 		must(c.T, err)
 		_, err = c.outbox.EditDeadLetter(c.Context(),
 			storage.EditDeadLetterParams{At: r.Events[0].Position, Payload: []byte(payload)})

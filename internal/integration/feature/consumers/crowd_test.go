@@ -11,10 +11,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -55,7 +56,7 @@ func TestHangingHandlersLeaveAConnectionToOtherKeys(t *testing.T) {
 
 	// The message moves to the database, so that its successors do not fill the subscriber.
 	var number int
-	retrier := inbox.NewRetrier(i, inboxstore.RetryConfig{Attempt: func(
+	retrier := inbox.NewRetrier(i, inbox.RetryConfig{Attempt: func(
 		ctx context.Context, m *outbox.Message, n int,
 	) (inbox.Outcome, time.Duration, error) {
 		number = n
@@ -93,7 +94,7 @@ func TestOnlyFailuresLengthenTheBackoff(t *testing.T) {
 	i, m := consumer(s.store, inbox.Config{}, s.refuse), ofKey("key", 1)[0]
 	var number int
 	var next *inbox.HandlerError
-	retrier := inbox.NewRetrier(i, inboxstore.RetryConfig{Attempt: func(
+	retrier := inbox.NewRetrier(i, inbox.RetryConfig{Attempt: func(
 		_ context.Context, _ *outbox.Message, n int,
 	) (inbox.Outcome, time.Duration, error) {
 		number = n

@@ -15,12 +15,17 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
 )
 
@@ -51,8 +56,8 @@ func (s *suite[Tx]) testOverrun() {
 
 func (s *suite[Tx]) testCrashBlocks() {
 	m := message(1)
-	_, err := s.store.BeginAttempt(s.Context(),
-		inboxstore.BeginAttemptParams{Consumer: "books", Event: m.ID, Version: 1})
+	_, err := parts.Of(s.store).Inbox.BeginAttempt(s.Context(),
+		consumerstore.BeginAttemptParams{Consumer: "books", Event: m.ID, Version: 1})
 	must(s.T, err)
 	for range 3 {
 		i := consumer(s.store, blocking, s.book)
@@ -212,7 +217,7 @@ func (s *suite[Tx]) testDiscardedReplay() {
 	for _, m := range []*outbox.Message{m, &again} {
 		expect(s.T, consumer(s.store, parking, s.refuse), m, inbox.OutcomeParked)
 	}
-	r, err := s.store.DiscardDeadMessages(s.Context(),
+	r, err := parts.Of(s.store).Inbox.DiscardDeadMessages(s.Context(),
 		inboxstore.DiscardDeadMessagesParams{Consumer: "books", IDs: []outbox.ID{m.ID}})
 	must(s.T, err)
 	equal(s.T, "discarded", r.Discarded, 1)
@@ -222,24 +227,27 @@ func (s *suite[Tx]) testDiscardedReplay() {
 }
 
 // losingReply is a store that loses its first reply to BeginAttempt.
-type losingReply[Tx any] struct {
-	inbox.Store[Tx]
+type losingReply struct {
+	*storetest.Store
 	lost bool
 }
 
-func (f *losingReply[Tx]) BeginAttempt(
-	ctx context.Context, p inboxstore.BeginAttemptParams,
-) (inboxstore.BeginAttemptResult, error) {
+func (f *losingReply) Parts() storage.Parts { return f.ReplacedBy(f) }
+
+func (f *losingReply) BeginAttempt(
+	ctx context.Context, p consumerstore.BeginAttemptParams,
+) (consumerstore.BeginAttemptResult, error) {
 	r, err := f.Store.BeginAttempt(ctx, p)
 	if f.lost {
 		return r, err
 	}
 	f.lost = true
-	return inboxstore.BeginAttemptResult{}, inbox.ErrConnectionLost
+	return consumerstore.BeginAttemptResult{}, inbox.ErrConnectionLost
 }
 
 func (s *suite[Tx]) testLostReplyIsRefunded() {
-	m, i := message(1), consumer(&losingReply[Tx]{Store: s.store}, parking, s.book)
+	m, i := message(1),
+		consumer(storetest.Typed[Tx](&losingReply{Store: storetest.Of(s.store)}), parking, s.book)
 	expect(s.T, i, m, inbox.ErrConnectionLost)
 	expect(s.T, i, m, inbox.OutcomeApplied)
 }

@@ -14,27 +14,32 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
 type relayStore interface {
 	service.Store
-	InsertRows(context.Context, []storage.Row) error
-	CopyEvent(context.Context, *storage.Item, []storage.Row) error
+	CopyEvent(context.Context, *eventstore.Item, []storage.Row) error
 }
 
 // forgetful records no results, like a relay that is killed after publishing.
-type forgetful struct{ relayStore }
+type forgetful struct{ *storetest.Store }
 
-func (forgetful) Settle(_ context.Context, p storage.SettleParams) (storage.SettleResult, error) {
-	return storage.SettleResult{
+func (s forgetful) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (forgetful) Settle(
+	_ context.Context, p eventstore.SettleParams,
+) (eventstore.SettleResult, error) {
+	return eventstore.SettleResult{
 		Published: len(p.Published), Retries: len(p.Retries), Discarded: len(p.Discarded),
 	}, nil
 }
@@ -81,7 +86,7 @@ func (m *modules[Tx]) enqueue(n int, key, policy string, versions ...int32) {
 	}
 	m.rows.Store(r.ID, r)
 	for _, r.Version = range versions {
-		must(m.T, m.outbox.InsertRows(m.Context(), []storage.Row{r}))
+		must(m.T, storetest.Of(m.outbox).InsertRows(m.Context(), []storage.Row{r}))
 	}
 }
 
@@ -230,7 +235,7 @@ func (s *suite[Tx]) testIndependenceSwitched() {
 		m.broken.Store([]string{"mail", "stock"}[random.IntN(2)], true)
 		store, goal := m.outbox, m.calls.Load()+keys
 		if round%3 == 2 {
-			store, goal = forgetful{store}, m.calls.Load()+1
+			store, goal = forgetful{storetest.Of(store)}, m.calls.Load()+1
 		}
 		stop := m.relay(store, round%2 == 0)
 		eventually.True(m, "deliveries", func() bool { return m.calls.Load() >= goal })

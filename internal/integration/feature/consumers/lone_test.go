@@ -6,34 +6,28 @@ import (
 	"context"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// jointStore is a generated store, with the statements for many keys.
-type jointStore[Tx any] interface {
-	inbox.Store[Tx]
-	ReadLoneMessages(context.Context, Tx, []int64, int) ([]inboxstore.DeadMessage, error)
-	LockHolds(context.Context, Tx, string, []outbox.ID) ([]inboxstore.Hold, error)
-	LeaseHolds(context.Context, Tx, string, []outbox.ID, time.Duration) error
-	DeleteHolds(context.Context, Tx, string, []outbox.ID) error
-	BeginReplays(context.Context, Tx, []int64, string) ([]int64, error)
-	ListAttempts(
-		context.Context, string, []outbox.ID) (map[outbox.ID]inboxstore.ReadAttemptsResult, error)
-}
-
 // onlyJoint refuses the statements that take one key.
-type onlyJoint[Tx any] struct{ jointStore[Tx] }
+type onlyJoint struct{ *storetest.Store }
 
-func (onlyJoint[Tx]) LockHold(_ context.Context, _ Tx, h inboxstore.Hold) (inboxstore.Hold, error) {
+func (s onlyJoint) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (onlyJoint) LockHold(
+	_ context.Context, _ any, h consumerstore.Hold,
+) (consumerstore.Hold, error) {
 	return h, errRefused
 }
 
-func (onlyJoint[Tx]) MarkReplay(
-	context.Context, inboxstore.MarkReplayParams,
-) (inboxstore.MarkReplayResult, error) {
-	return inboxstore.MarkReplayResult{}, errRefused
+func (onlyJoint) MarkReplay(
+	context.Context, consumerstore.MarkReplayParams,
+) (consumerstore.MarkReplayResult, error) {
+	return consumerstore.MarkReplayResult{}, errRefused
 }
 
 func (s *suite[Tx]) testLoneMessagesShareStatements() {
@@ -45,7 +39,7 @@ func (s *suite[Tx]) testLoneMessagesShareStatements() {
 		expect(s.T, consumer(s.store, parking, s.refuse), m, inbox.OutcomeParked)
 		s.replay(m)
 	}
-	store := onlyJoint[Tx]{s.store.(jointStore[Tx])}
+	store := storetest.Typed[Tx](onlyJoint{storetest.Of(s.store)})
 	s.runUntil(consumer(store, inbox.Config{}, s.book), "[0 1 2 3 4 5 6 7]", 0)
 	equal(s.T, "holds", column(s.T, s.db, "SELECT count(*) FROM inbox_hold"), "[0]")
 }
@@ -55,7 +49,7 @@ func (s *suite[Tx]) testLoneMessageGetsASuccessor() {
 	s.offer(all[0])
 	s.command("retry-now --all")
 	i := consumer(s.store, inbox.Config{}, s.refusing("2"))
-	r := inbox.NewRetrier(i, inboxstore.RetryConfig{Attempt: func(
+	r := inbox.NewRetrier(i, inbox.RetryConfig{Attempt: func(
 		ctx context.Context, m *outbox.Message, _ int,
 	) (inbox.Outcome, time.Duration, error) {
 		if m.ID == all[0].ID {

@@ -10,11 +10,14 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/integration/database/mysql/watchedpool"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestMySQL(t *testing.T) {
@@ -53,13 +56,15 @@ func testMySQL(t *testing.T, open func(*testing.T, mysqlenv.Database) *sql.DB) {
 
 // claimSpy remembers the hold of the last claim.
 type claimSpy struct {
-	inbox.Store[*sql.Tx]
+	*storetest.Store
 	hold outbox.ID
 }
 
+func (s *claimSpy) Parts() storage.Parts { return s.ReplacedBy(s) }
+
 func (s *claimSpy) Claim(
-	ctx context.Context, tx *sql.Tx, p inboxstore.ClaimParams,
-) (inboxstore.ClaimResult, error) {
+	ctx context.Context, tx any, p consumerstore.ClaimParams,
+) (consumerstore.ClaimResult, error) {
 	s.hold = p.Hold
 	return s.Store.Claim(ctx, tx, p)
 }
@@ -67,16 +72,16 @@ func (s *claimSpy) Claim(
 func TestMySQLStrictHandlerDoesNotBlockANewHold(t *testing.T) {
 	t.Parallel()
 	store := events.NewStore(mysqlenv.Migrated(t, fixtures.Schema("mysql/plain")).Open(t))
-	spy := &claimSpy{Store: store}
+	spy := &claimSpy{Store: storetest.Of(store)}
 	addHold := func(ctx context.Context, _ *sql.Tx, m *outbox.Message) error {
 		return store.TransactSeparately(ctx, func(ctx context.Context, other *sql.Tx) error {
-			h := inboxstore.Hold{Consumer: "books", ID: spy.hold, Key: m.Key}
-			_, err := store.LockHold(ctx, other, h)
+			h := consumerstore.Hold{Consumer: "books", ID: spy.hold, Key: m.Key}
+			_, err := parts.Of(store).Inbox.LockHold(ctx, other, h)
 			return err
 		})
 	}
 	for _, level := range []string{"repeatable_read", "serializable"} {
-		books := consumer(spy, inbox.Config{Isolation: level}, addHold)
+		books := consumer(storetest.Typed[*sql.Tx](spy), inbox.Config{Isolation: level}, addHold)
 		first, second := message(1), message(2)
 		first.Key, second.Key = level, level
 		expect(t, books, first, inbox.OutcomeApplied)

@@ -12,9 +12,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -92,10 +95,11 @@ func runBatch(
 	ctx context.Context, s inbox.Store[pgx.Tx], ids []outbox.ID, book booking,
 ) (called []int, err error) {
 	_, err = s.InTx(ctx, inboxstore.InTxParams[pgx.Tx]{Run: func(tx pgx.Tx) error {
-		b, err := s.BeginBatch(ctx, tx, inboxstore.BeginBatchParams{Consumer: "books", Events: ids})
+		b, err := parts.Of(s).Inbox.BeginBatch(ctx, tx,
+			consumerstore.BeginBatchParams{Consumer: "books", Events: ids})
 		for n := 0; n < len(ids) && err == nil; n++ {
 			var fresh bool
-			fresh, err = b.Next(ctx, inboxstore.ClaimParams{Consumer: "books", Event: ids[n]})
+			fresh, err = b.Next(ctx, consumerstore.ClaimParams{Consumer: "books", Event: ids[n]})
 			if fresh && err == nil {
 				called, err = append(called, n), book(ctx, tx, n)
 			}

@@ -10,8 +10,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -53,8 +55,8 @@ func TestForgetSkipsNothingBesideAnotherProcess(t *testing.T) {
 		FROM unnest('{books,mailer}'::text[]) c, unnest('{2,4}'::integer[]) h`)
 	forgotten := make(chan int, 3)
 	forget := func(consumer string, retention time.Duration) {
-		r, err := events.NewStore(pool).Forget(t.Context(),
-			inboxstore.ForgetParams{Consumer: consumer, Retention: retention, Limit: 10})
+		r, err := parts.Of(events.NewStore(pool)).Inbox.Forget(t.Context(),
+			consumerstore.ForgetParams{Consumer: consumer, Retention: retention, Limit: 10})
 		if err != nil {
 			t.Error(err)
 		}

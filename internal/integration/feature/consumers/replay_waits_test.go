@@ -7,8 +7,11 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -40,7 +43,7 @@ func replayAfterWait(t *testing.T, result error) (before, after inboxstore.DeadM
 	before, waits := s.dead(inboxstore.Filter{})[0], 0
 	i := consumer(queueing{store, func() error {
 		d := s.dead(inboxstore.Filter{})[0]
-		_, err := store.MarkReplay(t.Context(), inboxstore.MarkReplayParams{
+		_, err := parts.Of(store).Inbox.MarkReplay(t.Context(), consumerstore.MarkReplayParams{
 			Consumer: d.Consumer, Event: d.ID, Version: d.Version, Replaying: true, Error: d.Error,
 		})
 		must(t, err)

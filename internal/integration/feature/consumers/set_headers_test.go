@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -17,7 +17,7 @@ import (
 // time. The store's middleware runs once for a set, so that message must be in a set of its own.
 func (s *suite[Tx]) testSetSharesEveryHeader() {
 	propagated := []string{"tenant", "region", "user"}
-	binding.Use(s.store.Doorbell(),
+	storetest.Use(s.store,
 		func(ctx context.Context, _ Tx, next func(context.Context) error) error {
 			return next(ctx)
 		})

@@ -14,7 +14,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -112,7 +111,7 @@ func (s *suite[Tx]) testSetSkipsHeldKeys() {
 	failing := consumer(s.store, inbox.Config{}, s.refuse)
 	all := keyed("abbac")
 	_, cause := failing.Handle(s.Context(), all[0])
-	_, err := inbox.NewRetrier(failing, inboxstore.RetryConfig{}).
+	_, err := inbox.NewRetrier(failing, inbox.RetryConfig{}).
 		Store(s.Context(), all[0], cause, time.Hour)
 	must(s.T, err)
 	i, sets := s.setConsumer(s.accept)

@@ -13,11 +13,15 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func racingSuite(t *testing.T) (*suite[pgx.Tx], *events.Store) {
@@ -34,9 +38,11 @@ func racingSuite(t *testing.T) (*suite[pgx.Tx], *events.Store) {
 
 // overtaken is a store that lets other work run between a read and the write that depends on it.
 type overtaken struct {
-	*events.Store
+	*storetest.Store
 	afterList, beforeAdd, beforeDiscard func()
 }
+
+func (o overtaken) Parts() storage.Parts { return o.ReplacedBy(o) }
 
 func (o overtaken) ListDeadMessages(
 	ctx context.Context, p inboxstore.ListDeadMessagesParams,
@@ -48,8 +54,8 @@ func (o overtaken) ListDeadMessages(
 }
 
 func (o overtaken) AddDeadMessage(
-	ctx context.Context, tx pgx.Tx, p inboxstore.AddDeadMessageParams,
-) (inboxstore.AddDeadMessageResult, error) {
+	ctx context.Context, tx any, p consumerstore.AddDeadMessageParams,
+) (consumerstore.AddDeadMessageResult, error) {
 	if o.beforeAdd != nil {
 		o.beforeAdd()
 	}
@@ -77,17 +83,18 @@ func TestCorrectionThatIsStoredWithItsOriginalIsNotLost(t *testing.T) {
 				if cause == nil || errors.Is(cause, inbox.ErrInFlight) {
 					return cause == nil
 				}
-				n, err := inbox.NewRetrier(i, inboxstore.RetryConfig{}).
+				n, err := inbox.NewRetrier(i, inbox.RetryConfig{}).
 					Store(t.Context(), m, cause, time.Hour)
 				must(t, err)
 				return n == 1
 			}
 			first, corrected := ofKey("", 1)[0], ofKey("", 2)[0]
 			corrected.ID, corrected.CreatedAt = first.ID, first.CreatedAt
-			slower := overtaken{Store: store, afterList: sync.OnceFunc(func() {
+			slower := overtaken{Store: storetest.Of(store), afterList: sync.OnceFunc(func() {
 				equal(t, "the original is acknowledged", isAcknowledged(store, first), true)
 			})}
-			equal(t, "the correction is acknowledged", isAcknowledged(slower, corrected), false)
+			equal(t, "the correction is acknowledged",
+				isAcknowledged(storetest.Typed[pgx.Tx](slower), corrected), false)
 
 			s.command("park --all")
 			equal(t, "its redelivery is acknowledged", isAcknowledged(store, corrected), true)
@@ -104,7 +111,7 @@ func TestFailingRetryDoesNotUndoPark(t *testing.T) {
 	s.offer(all...)
 	s.command("retry-now --all")
 	parked := make(chan struct{})
-	slower := overtaken{Store: store, beforeAdd: sync.OnceFunc(func() {
+	slower := overtaken{Store: storetest.Of(store), beforeAdd: sync.OnceFunc(func() {
 		go func() {
 			defer close(parked)
 			s.command("park " + all[0].ID.String())
@@ -115,7 +122,8 @@ func TestFailingRetryDoesNotUndoPark(t *testing.T) {
 				WHERE datname = current_database() AND wait_event = 'transactionid'`)) > 0
 		})
 	})}
-	must(t, consumer(slower, blocking, s.refusing("1")).Upkeep(t.Context()))
+	must(t,
+		consumer(storetest.Typed[pgx.Tx](slower), blocking, s.refusing("1")).Upkeep(t.Context()))
 	eventually.Receive(t, "the end of park", parked)
 	equal(t, "parked", column(t, s.db, "SELECT count(*) FROM inbox_dead WHERE NOT blocking"), "[1]")
 	s.runUntil(consumer(s.store, blocking, s.refusing("1")), "[2]", 1)
@@ -161,13 +169,14 @@ func TestDiscardDoesNotCountAReplayThatOvertakesIt(t *testing.T) {
 	all := ofKey("k", 1, 2, 3)
 	s.offer(all...)
 	s.command("park --all")
-	s.store = overtaken{Store: store, beforeDiscard: sync.OnceFunc(func() {
-		s.replay(all[0])
-		s.replay(all[1])
-		_, err := s.db.ExecContext(t.Context(), `INSERT INTO inbox (consumer, event_id)
+	s.store = storetest.Typed[pgx.Tx](overtaken{Store: storetest.Of(store),
+		beforeDiscard: sync.OnceFunc(func() {
+			s.replay(all[0])
+			s.replay(all[1])
+			_, err := s.db.ExecContext(t.Context(), `INSERT INTO inbox (consumer, event_id)
 			SELECT consumer, event_id FROM inbox_dead WHERE event_id = $1`, all[0].ID)
-		must(t, err) // the first replay has committed, and its page has not ended
-	})}
+			must(t, err) // the first replay has committed, and its page has not ended
+		})})
 	equal(t, "result", s.command("discard --all"), "2 messages were discarded.\n")
 	equal(t, "stored messages", len(s.dead(inboxstore.Filter{State: inboxstore.StateAny})), 0)
 }
@@ -264,14 +273,16 @@ func TestParkEndsARetryThatIgnoresItsCancellation(t *testing.T) {
 
 // marking is a store that reports each replay that has been marked as begun.
 type marking struct {
-	inbox.Store[pgx.Tx] // which lacks the method that marks several replays
+	*storetest.Store // which lacks the method that marks several replays
 
 	afterMark func(text string)
 }
 
+func (m marking) Parts() storage.Parts { return m.ReplacedBy(m) }
+
 func (m marking) MarkReplay(
-	ctx context.Context, p inboxstore.MarkReplayParams,
-) (inboxstore.MarkReplayResult, error) {
+	ctx context.Context, p consumerstore.MarkReplayParams,
+) (consumerstore.MarkReplayResult, error) {
 	if !p.Replaying {
 		defer m.afterMark(p.Error)
 	}
@@ -287,7 +298,7 @@ func TestCommandThatMeetsAReplayDecidesWhetherItContinues(t *testing.T) {
 			s.command("park --all")
 			s.command("replay --all")
 			marks := 0
-			i := consumer(marking{store, func(text string) {
+			i := consumer(marking{storetest.Of(store), func(text string) {
 				equal(t, "counts as a first start", strings.Contains(text, "start 1 of"), true)
 				marks++
 				if marks <= 2 {

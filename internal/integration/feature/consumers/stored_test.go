@@ -14,11 +14,14 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -49,7 +52,7 @@ func inBothVersions(events ...*outbox.Message) (all []*outbox.Message) {
 func (s *suite[Tx]) offer(all ...*outbox.Message) int {
 	i := consumer(s.store, inbox.Config{}, s.refuse)
 	_, cause := i.Handle(s.Context(), all[0])
-	n, err := inbox.NewRetrier(i, inboxstore.RetryConfig{}).
+	n, err := inbox.NewRetrier(i, inbox.RetryConfig{}).
 		Store(s.Context(), all[0], cause, time.Hour, all[1:]...)
 	must(s.T, err)
 	return n
@@ -118,8 +121,8 @@ func (s *suite[Tx]) testRetryNowFindsAnyVersion() {
 	s.offer(inBothVersions(ofKey("k", 1)...)...)
 	execute(s.T, s.db, "UPDATE inbox_dead SET last_error = 'no stock' WHERE version = 1")
 	s.command("retry-now --error stock")
-	r, err := s.store.ListHolds(s.Context(),
-		inboxstore.ListHoldsParams{Consumer: "books", Limit: 1})
+	r, err := parts.Of(s.store).Inbox.ListHolds(s.Context(),
+		consumerstore.ListHoldsParams{Consumer: "books", Limit: 1})
 	must(s.T, err)
 	equal(s.T, "due", r.Holds[0].Due, true)
 }
@@ -149,9 +152,10 @@ func (s *suite[Tx]) testCorrections() {
 		return m
 	}
 	stored := func() (all []string) {
-		r, err := s.store.ListDeadMessages(s.Context(), inboxstore.ListDeadMessagesParams{
-			Filter: inboxstore.Filter{State: inboxstore.StateAny}, Limit: 10, Payloads: true,
-		})
+		r, err := parts.Of(s.store).Inbox.ListDeadMessages(s.Context(),
+			inboxstore.ListDeadMessagesParams{
+				Filter: inboxstore.Filter{State: inboxstore.StateAny}, Limit: 10, Payloads: true,
+			})
 		must(s.T, err)
 		for _, d := range r.Messages {
 			all = append(all, fmt.Sprintf("%s:%v", d.Payload, d.Waiting()))
@@ -277,9 +281,10 @@ func (s *suite[Tx]) testDiscardSkipsReplays() {
 	s.offer(all...)
 	s.command("park --all")
 	s.replay(all[1])
-	r, err := s.store.DiscardDeadMessages(s.Context(), inboxstore.DiscardDeadMessagesParams{
-		Consumer: "books", IDs: []outbox.ID{all[0].ID, all[1].ID}, SkipReplays: true,
-	})
+	r, err := parts.Of(s.store).Inbox.DiscardDeadMessages(s.Context(),
+		inboxstore.DiscardDeadMessagesParams{
+			Consumer: "books", IDs: []outbox.ID{all[0].ID, all[1].ID}, SkipReplays: true,
+		})
 	must(s.T, err)
 	equal(s.T, "discarded", r.Discarded, 1)
 	s.runUntil(consumer(s.store, parking, s.book), "[2]", 0)

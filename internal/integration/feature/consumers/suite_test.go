@@ -12,8 +12,10 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -107,14 +109,14 @@ func (s *suite[Tx]) refuse(context.Context, Tx, *outbox.Message) error { return 
 func (s *suite[Tx]) effects() []int { return column(s.T, s.db, "SELECT n FROM effect ORDER BY n") }
 
 func (s *suite[Tx]) dead(f inboxstore.Filter) []inboxstore.DeadMessage {
-	r, err := s.store.ListDeadMessages(s.Context(),
+	r, err := parts.Of(s.store).Inbox.ListDeadMessages(s.Context(),
 		inboxstore.ListDeadMessagesParams{Filter: f, Limit: 100})
 	must(s.T, err)
 	return r.Messages
 }
 
 func (s *suite[Tx]) replay(m *outbox.Message) {
-	_, err := s.store.ReplayDeadMessages(s.Context(),
+	_, err := parts.Of(s.store).Inbox.ReplayDeadMessages(s.Context(),
 		inboxstore.ReplayDeadMessagesParams{Consumer: "books", IDs: []outbox.ID{m.ID}})
 	must(s.T, err)
 }

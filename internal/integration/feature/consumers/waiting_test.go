@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -26,7 +25,7 @@ func TestServersMessagesStayWithTheBrokerWhenEveryKeyFails(t *testing.T) {
 			}
 			return errRefused
 		})
-	r := inbox.NewRetrier(books, inboxstore.RetryConfig{})
+	r := inbox.NewRetrier(books, inbox.RetryConfig{})
 	store := func(key int) int {
 		m := message(key)
 		m.Key = fmt.Sprint(key)

@@ -12,13 +12,14 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/idempotency/idempotencytest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // passHours moves the times of all keys and jobs into the past.
@@ -44,7 +45,7 @@ func TestFinishKeyLastsForItsTTLAfterTheJob(t *testing.T) {
 		send := func() int { return post(server.URL+"/payments", key, tenEuros).status }
 		sweepAfter := func(hours int64) int {
 			passHours(t, name, db, hours)
-			n, err := idempotency.Sweep(t.Context(), s.store.(keystore.Sweeper))
+			n, err := idempotency.Sweep(t.Context(), s.store.(storage.Store))
 			must(t, err)
 			return n
 		}
@@ -87,7 +88,7 @@ func TestRelayWithoutRightsOnJobsStillSweepsKeys(t *testing.T) {
 	defer execute(t, db, "DROP OWNED BY "+role+"; DROP ROLE "+role)
 	execute(t, db, "GRANT SELECT, UPDATE, DELETE ON idempotency_key TO "+role)
 	relay := connect(t, "postgresql", url+"&role="+role, nil)
-	n, err := idempotency.Sweep(t.Context(), relay.store.(keystore.Sweeper))
+	n, err := idempotency.Sweep(t.Context(), relay.store.(storage.Store))
 	must(t, err)
 	equal(t, "swept keys", n, 1)
 }

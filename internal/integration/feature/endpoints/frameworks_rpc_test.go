@@ -4,7 +4,6 @@ package endpoints_test
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"log/slog"
 	"maps"
@@ -187,7 +186,7 @@ func TestInterceptorKeepsPersonalDataOutOfTheLog(t *testing.T) {
 		scope func(*http.Request) string, opts ...idempotency.Option,
 	) func(http.Handler) http.Handler {
 		e := &idempotency.Endpoint{Name: "receipt.send", Request: personalRequest{}}
-		return idempotency.Middleware[*sql.Tx](events.NewStore(db), e, scope, opts...)
+		return idempotency.Middleware(events.NewStore(db), e, scope, opts...)
 	}
 	const address = "customer@shop.example"
 	var log strings.Builder

@@ -17,7 +17,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/idempotency/idempotencytest"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
@@ -129,8 +129,8 @@ func TestVerifyChecksKeyTable(t *testing.T) {
 			{"DELETE FROM outbox_schema WHERE feature = 'idempotency'", "a migration is missing"},
 		} {
 			execute(t, db, step[0])
-			got := fmt.Sprint(s.store.(storage.Operator).
-				Inspect(t.Context(), storage.InspectParams{Diagnose: true}))
+			got := fmt.Sprint(s.store.(eventstore.Operator).
+				Inspect(t.Context(), eventstore.InspectParams{Diagnose: true}))
 			equal(t, step[1]+" in "+got, strings.Contains(got, step[1]), true)
 		}
 		w := httptest.NewRecorder()

@@ -10,11 +10,12 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
-	"github.com/outboxgen/outboxgen/runtime/idempotency"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestMySQLConforms(t *testing.T) {
@@ -23,7 +24,7 @@ func TestMySQLConforms(t *testing.T) {
 		url, db := createMySQL(t)
 		return storesuite.KeyDatabase[*sql.Tx]{
 			DB: db, Exec: execMySQL,
-			NewStore: func() idempotency.Store[*sql.Tx] {
+			NewStore: func() storage.Store {
 				return events.NewStore(openDB(t, "mysql", url))
 			},
 		}

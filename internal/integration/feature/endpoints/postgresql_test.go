@@ -13,12 +13,13 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	_ "github.com/jackc/pgx/v5/stdlib"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/pgbouncerenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
-	"github.com/outboxgen/outboxgen/runtime/idempotency"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestPostgreSQLConforms(t *testing.T) { conforms(t, createPostgreSQL) }
@@ -30,7 +31,7 @@ func conforms(t *testing.T, create func(*testing.T) (string, *sql.DB)) {
 		url, db := create(t)
 		return storesuite.KeyDatabase[pgx.Tx]{
 			DB: db, Exec: execPostgreSQL,
-			NewStore: func() idempotency.Store[pgx.Tx] { return postgresStore(t, url) },
+			NewStore: func() storage.Store { return postgresStore(t, url) },
 		}
 	})
 }

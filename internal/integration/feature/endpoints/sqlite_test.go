@@ -11,12 +11,13 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+	_ "modernc.org/sqlite"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/testutil/memdir"
 	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
-	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	_ "modernc.org/sqlite"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestSQLiteConforms(t *testing.T) {
@@ -25,7 +26,7 @@ func TestSQLiteConforms(t *testing.T) {
 		url, db := createSQLite(t)
 		return storesuite.KeyDatabase[*sql.Tx]{
 			DB: db, Exec: execSQLite, SingleWriter: true,
-			NewStore: func() idempotency.Store[*sql.Tx] {
+			NewStore: func() storage.Store {
 				return events.NewStore(openDB(t, "sqlite", url))
 			},
 		}

@@ -14,8 +14,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/erase"
@@ -46,7 +48,7 @@ func TestInterruptedErasureIsFinishedByTheNext(t *testing.T) {
 		defer cancel()
 		r, err := erase.Run(ctx, w.store, erase.Options{
 			Subject: ann.id.String(), Discard: true,
-			Progress: func(p erasestore.Progress) {
+			Progress: func(p erase.Progress) {
 				if p.Erased > 0 {
 					cancel()
 				}
@@ -59,7 +61,7 @@ func TestInterruptedErasureIsFinishedByTheNext(t *testing.T) {
 		w.equal("rows of the second run", w.erase(erase.Options{Discard: true}).Total(), 2)
 		w.equal("Bob's rows", w.search(".marker@"), map[string]int{"outbox": 594})
 
-		log, err := w.ListActions(w.Context(), storage.ListActionsParams{Limit: 3})
+		log, err := parts.Of(w).ListActions(w.Context(), eventstore.ListActionsParams{Limit: 3})
 		w.must(err)
 		var entries []string
 		for _, a := range log.Actions {
@@ -73,7 +75,7 @@ func TestRowBehindTheScanIsFoundByTheNextPass(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "sqlite")
 	for passes, unsettled := range map[int]bool{1: false, 100: true} {
-		r := w.erase(erase.Options{Discard: true, Progress: func(p erasestore.Progress) {
+		r := w.erase(erase.Options{Discard: true, Progress: func(p erase.Progress) {
 			if p.Table == "job" && p.Pass <= passes {
 				w.enqueue("OrderPlacedV2", ann.json("shop"))
 			}
@@ -137,9 +139,11 @@ func TestAuditLogLosesOnlySearchTermsAndThePersonsValues(t *testing.T) {
 		"at 1010|subject=" + id:                "at #|subject=" + id,
 	} {
 		reason, selection, _ := strings.Cut(before, "|")
-		_, err := w.RecordAction(w.Context(), storage.RecordActionParams{Action: storage.Action{
-			ID: uuid.New(), Actor: "operator", Command: "x", Reason: reason, Selection: selection,
-		}})
+		_, err := parts.Of(w).RecordAction(w.Context(),
+			eventstore.RecordActionParams{Action: eventstore.Action{
+				ID: uuid.New(), Actor: "operator", Command: "x", Reason: reason,
+				Selection: selection,
+			}})
 		w.must(err)
 		want[strings.ReplaceAll(cmp.Or(after, before), "#", "[personal data]")] = true
 	}
@@ -175,7 +179,7 @@ func TestHolderOfAKeyIsDiscardedLast(t *testing.T) {
 		"inbox_dead": "SELECT CAST(last_error <> '' AND blocking AS text) FROM inbox_dead",
 		"job":        "SELECT state FROM job WHERE state <> 'done'",
 	}
-	w.erase(erase.Options{Discard: true, Progress: func(p erasestore.Progress) {
+	w.erase(erase.Options{Discard: true, Progress: func(p erase.Progress) {
 		if query := queries[p.Table]; query != "" && p.Pass == 1 {
 			left[p.Table] = w.rows(query)
 		}
@@ -288,7 +292,7 @@ func TestEventEmittedBehindTheLastCleanScanIsErased(t *testing.T) {
 	emit := sync.OnceFunc(func() { w.enqueue("OrderPlacedV2", ann.json("shop")) })
 	r, err := erase.Run(w.Context(), emitting{w.store}, erase.Options{
 		Subject: ann.id.String(), Discard: true, Wait: eventually.Patience,
-		Progress: func(p erasestore.Progress) {
+		Progress: func(p erase.Progress) {
 			if p.Table == "job" && p.Pass == 2 {
 				emit()
 			}

@@ -11,12 +11,15 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/erase"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestCommandErasesOnePersonFromEveryTable(t *testing.T) {
@@ -121,10 +124,12 @@ func (s shop) fill() {
 		s.fillOutbox(p, i+1)
 		s.fillInbox(p)
 		s.fillJobs(p, i+1)
-		_, err := s.RecordAction(s.Context(), storage.RecordActionParams{Action: storage.Action{
-			ID: uuid.New(), Actor: "operator", Command: "inbox discard", Reason: "for " + p.email,
-			Selection: "error=" + p.email,
-		}})
+		_, err := parts.Of(s).RecordAction(s.Context(),
+			eventstore.RecordActionParams{Action: eventstore.Action{
+				ID: uuid.New(), Actor: "operator", Command: "inbox discard",
+				Reason:    "for " + p.email,
+				Selection: "error=" + p.email,
+			}})
 		s.must(err)
 	}
 	s.enqueue("OrderPlacedV2", cy.json("ann retry"))
@@ -211,8 +216,8 @@ func (s shop) expectNoRepetition() {
 	s.equal("replayed jobs", output, "0 dead jobs were replayed.\n")
 
 	// Reconciliation finds the event by its key, and a replay skips it.
-	invoices, err := s.FindEvents(s.Context(), storage.FindEventsParams{
-		State: storage.StatePublished, Filter: storage.Filter{Key: "ann invoice"}, Limit: 2,
+	invoices, err := parts.Of(s).FindEvents(s.Context(), eventstore.FindEventsParams{
+		State: eventstore.StatePublished, Filter: storage.Filter{Key: "ann invoice"}, Limit: 2,
 	})
 	s.must(err)
 	s.equal("Ann's invoices", len(invoices.Events), 1)

@@ -11,11 +11,13 @@ import (
 
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/erase"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func causes(rows []erase.Row) string {
@@ -82,6 +84,8 @@ func TestInternalEventWithUndeclaredMembersIsListedAndKept(t *testing.T) {
 
 // externalStore declares that another system sends customer.erased.
 type externalStore struct{ *sqlite.Store }
+
+func (s externalStore) Parts() storage.Parts { return storetest.WithCatalogue(s.Store, s) }
 
 func (s externalStore) DeclaredHandlers() binding.Set {
 	set := s.Store.DeclaredHandlers()

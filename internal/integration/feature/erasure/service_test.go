@@ -16,13 +16,14 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	codec "github.com/outboxgen/outboxgen/runtime/payload"
 )
 
@@ -95,7 +96,7 @@ func (w *world) startRunner(lease, retryDelay time.Duration) (calls *atomic.Int6
 // endpoint sends a request to receipt.request, whose key is derived from its body.
 type endpoint func(body []byte) (status int, response string)
 
-func endpointOf[Tx any](w *world, s idempotency.Store[Tx]) endpoint {
+func endpointOf[Tx any](w *world, s storage.Store) endpoint {
 	h := idempotency.FinishHandler(s, &idempotency.Endpoint{
 		Name: "receipt.request", Unscoped: true, Method: "POST", Path: "/receipts",
 		Errors: []*idempotency.Error{errDeclined}, Timeout: time.Minute, FinishWait: time.Minute,
@@ -146,14 +147,14 @@ func ship(ctx context.Context, tx any, m *outbox.Message) error {
 // subscriber delivers messages as a broker's subscriber does: it stores those that fail.
 type subscriber struct {
 	*world
-	inbox     inboxstore.Maintained
-	retrier   inboxstore.Retrier
+	inbox     inbox.Maintained
+	retrier   *inbox.Retrier
 	delivered []*outbox.Message
 }
 
 func (w *world) subscriber(c inbox.Config) *subscriber {
 	s := &subscriber{world: w, inbox: w.consumer(ship, c)}
-	s.retrier = inbox.NewRetrier(s.inbox, inboxstore.RetryConfig{
+	s.retrier = inbox.NewRetrier(s.inbox, inbox.RetryConfig{
 		Logger: w.log, ByTopic: true,
 		Attempt: func(
 			ctx context.Context, m *outbox.Message, _ int,

@@ -21,33 +21,32 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	_ "github.com/jackc/pgx/v5/stdlib"
+	_ "modernc.org/sqlite"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/personal/events"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/personal/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/memdir"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
-	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/tracing"
-	_ "modernc.org/sqlite"
 )
 
 // store is the generated store of the fixture "personal".
 type store interface {
 	service.Store
 	jobs.Store
-	inboxstore.Operator
 	JobTypes() []*jobs.Type
 	DeclaredHandlers() binding.Set
 }
@@ -56,7 +55,7 @@ type store interface {
 type engine struct {
 	store
 	transact func(context.Context, func(tx any) error) error
-	consumer func(handle handler, c inbox.Config) inboxstore.Maintained
+	consumer func(handle handler, c inbox.Config) inbox.Maintained
 	endpoint func(w *world) endpoint
 }
 
@@ -65,7 +64,7 @@ type handler func(ctx context.Context, tx any, m *outbox.Message) error
 func engineOf[Tx any](s interface {
 	store
 	inbox.Store[Tx]
-	idempotency.Store[Tx]
+	storage.Store
 	Transact(context.Context, func(Tx) error) error
 }) engine {
 	return engine{
@@ -73,7 +72,7 @@ func engineOf[Tx any](s interface {
 		transact: func(ctx context.Context, f func(any) error) error {
 			return s.Transact(ctx, func(tx Tx) error { return f(tx) })
 		},
-		consumer: func(handle handler, c inbox.Config) inboxstore.Maintained {
+		consumer: func(handle handler, c inbox.Config) inbox.Maintained {
 			route := inbox.RouteTo(
 				func(ctx context.Context, tx Tx, m *outbox.Message, _ payload) error {
 					return handle(ctx, tx, m)

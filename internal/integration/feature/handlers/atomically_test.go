@@ -15,7 +15,6 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/idempotency/idempotencytest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -33,7 +32,7 @@ type helpers struct {
 	inTx      func(raw any) context.Context
 	consuming func(
 		name string, c inbox.Config, h func(tx, *outbox.Message) error,
-	) inboxstore.Maintained
+	) inbox.Maintained
 	middleware func(*slog.Logger) func(http.Handler) http.Handler
 }
 
@@ -66,7 +65,7 @@ func helpersOf[Tx any](w *world, s store[Tx]) helpers {
 		},
 		consuming: func(
 			name string, c inbox.Config, h func(tx, *outbox.Message) error,
-		) inboxstore.Maintained {
+		) inbox.Maintained {
 			route := func(ctx context.Context, raw Tx, m *outbox.Message) error {
 				return h(tx{ctx, raw}, m)
 			}

@@ -8,9 +8,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
@@ -78,7 +79,7 @@ func (w *world) replayAll() {
 	}
 
 	w.exec("UPDATE job SET available_at = created_at WHERE state IN ('running', 'ready')")
-	dead, err := w.jobs.JobStore().List(ctx, jobstore.Page{State: jobs.StateDead, Limit: 9})
+	dead, err := parts.Of(w.jobs).Jobs.List(ctx, jobstore.Page{State: jobstore.Dead, Limit: 9})
 	must(w.T, err)
 	for _, job := range dead {
 		_, err := jobs.OperatorOf(w.jobs).Replay(ctx, job.ID)

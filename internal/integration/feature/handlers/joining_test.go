@@ -17,8 +17,10 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/idempotency/idempotencytest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -151,7 +153,7 @@ func joinsByPool(w *world) {
 	use(w, first, second.EnqueueChargeCreatedV1, sqlite.ChargeCreatedV1{ChargeID: uuid.New()})
 	w.helpers = helpersOf(w, second)
 	expect := w.warnings()
-	rings, stop := first.Doorbell().Wait()
+	rings, stop := parts.Of(first).Doorbell.Wait()
 	defer stop()
 	joins(w)
 	w.want("wake-ups of the first store", len(rings), 1)

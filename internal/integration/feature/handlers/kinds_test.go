@@ -13,13 +13,17 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -62,14 +66,14 @@ type world struct {
 
 	kinds   map[string]func() task
 	jobs    jobs.Store
-	dead    inboxstore.Operator
+	dead    consumerstore.Operator
 	upkeep  func(context.Context) error // of the last consumer
 	enqueue func(jobs.Args) (jobs.Ref, error)
 }
 
 type store[Tx any] interface {
 	inbox.Store[Tx]
-	idempotency.Store[Tx]
+	storage.Store
 	jobs.Store
 	outboxtest.Store[Tx]
 	Transact(context.Context, func(Tx) error) error
@@ -84,7 +88,7 @@ type enqueuer[Tx, E any] func(context.Context, Tx, E, ...outbox.EnqueueOption) (
 var quiet = slog.New(slog.DiscardHandler)
 
 func use[Tx, E any](w *world, s store[Tx], enqueue enqueuer[Tx, E], event E) {
-	w.jobs, w.dead, w.helpers = s, s, helpersOf(w, s)
+	w.jobs, w.dead, w.helpers = s, parts.Of(s).Inbox, helpersOf(w, s)
 	w.emit = func(t tx) error {
 		_, err := enqueue(t, t.raw.(Tx), event)
 		return err

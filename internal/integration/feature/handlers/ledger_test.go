@@ -14,16 +14,18 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
 	pgsql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
 )
 
@@ -96,7 +98,7 @@ type ledger struct {
 	setter    *jobs.Type
 	relay     *outbox.Relay
 	runner    *jobs.Runner
-	consumers []inboxstore.Maintained
+	consumers []inbox.Maintained
 	local     outbox.Publisher
 
 	// fails, if set, reports whether a party gives up on a value when it first gets that value.
@@ -230,7 +232,7 @@ func (l *ledger) replay() {
 	ctx := l.Context()
 	_, err := jobs.OperatorOf(l.jobs).Replay(ctx, failures[worker]...)
 	l.checkStep("the replay of jobs", err)
-	_, err = l.jobs.(storage.Operator).ReplayDeadLetters(ctx,
+	_, err = l.jobs.(eventstore.Operator).ReplayDeadLetters(ctx,
 		storage.ReplayDeadLettersParams{IDs: failures[publisher]})
 	l.checkStep("the replay of events", err)
 	for n, name := range consumerNames {

@@ -11,8 +11,10 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 )
 
 func TestHandlersRunOnAPoolFromNew2(t *testing.T) {
@@ -40,7 +42,7 @@ func TestHandlersRunOnAPoolFromNew2(t *testing.T) {
 		w.want(mode+": the hook's setting", region, "west")
 
 		before := connections.Load()
-		reserved, err := s.JobStore().Reserve(t.Context())
+		reserved, err := parts.Of(s).Jobs.Reserve(t.Context())
 		must(t, err)
 		t.Cleanup(reserved.Close)
 		must(t, reserved.Run(t.Context(), func(q jobstore.Statements) error {

@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
@@ -40,7 +41,7 @@ func demotable(t *testing.T, e engine) (database, func(w *world, readOnly bool))
 		w.exec(fmt.Sprintf("ALTER DATABASE %q SET default_transaction_read_only = %v",
 			name, readOnly))
 		if readOnly {
-			_, err := w.jobs.Reset(w.Context(), storage.ResetParams{})
+			_, err := parts.Of(w.jobs).Reset(w.Context(), eventstore.ResetParams{})
 			w.want("reset", err, nil)
 		}
 	}

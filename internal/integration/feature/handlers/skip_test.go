@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -58,9 +58,9 @@ type scheduled struct{ serviceStore }
 
 func (scheduled) JobTypes() []*jobs.Type { return []*jobs.Type{monthlyType} }
 
-func (s scheduled) EndDelay(ctx context.Context, e storage.EventStatus) error {
+func (s scheduled) EndDelay(ctx context.Context, e eventstore.EventStatus) error {
 	return s.serviceStore.(interface {
-		EndDelay(context.Context, storage.EventStatus) error
+		EndDelay(context.Context, eventstore.EventStatus) error
 	}).EndDelay(ctx, e)
 }
 

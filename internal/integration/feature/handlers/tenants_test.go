@@ -16,11 +16,12 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
 	pgsql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
-	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
@@ -352,7 +353,7 @@ func setsOfTenants(w *world) {
 // row-level security must get the tenant all the same, or the handler would change no rows.
 func setsWithoutScope(w *world) {
 	var calls []string
-	binding.Use(w.jobs.Doorbell(),
+	storetest.Use(w.jobs,
 		func(ctx context.Context, _ any, next func(context.Context) error) error {
 			calls = append(calls, tenantOf(ctx))
 			return next(ctx)
@@ -382,7 +383,7 @@ func setsWithoutScope(w *world) {
 
 func storeMiddleware(w *world) {
 	var wrap func(t tx, next func() error) error
-	binding.Use(w.jobs.Doorbell(),
+	storetest.Use(w.jobs,
 		func(ctx context.Context, raw any, next func(context.Context) error) error {
 			return wrap(tx{ctx, raw}, func() error { return next(ctx) })
 		})

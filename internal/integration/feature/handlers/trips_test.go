@@ -13,11 +13,15 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // trips is a pgx tracer that records each connection's round trips.
@@ -213,15 +217,16 @@ func TestBatchReadsTheSettingsOnlyIfItsSessionMayHaveSome(t *testing.T) {
 					_, err := tx.Exec(ctx, byWrapper)
 					must(t, err)
 				}
-				p := inboxstore.BeginBatchParams{Consumer: "books", Settings: settings}
-				b, err := store.BeginBatch(ctx, tx, p)
+				p := consumerstore.BeginBatchParams{Consumer: "books", Settings: settings}
+				b, err := parts.Of(store).Inbox.BeginBatch(ctx, tx, p)
 				must(t, err)
-				_, err = b.Next(ctx, inboxstore.ClaimParams{Consumer: "books", Event: uuid.New()})
+				_, err = b.Next(ctx,
+					consumerstore.ClaimParams{Consumer: "books", Event: uuid.New()})
 				must(t, err)
 				return tx.QueryRow(ctx, "SELECT current_setting('lock_timeout')").Scan(&timeout)
 			}
 			_, err := store.InTx(ctx, inboxstore.InTxParams[pgx.Tx]{
-				Run: run, Options: inboxstore.TxOptions{Owner: "books", Settings: settings},
+				Run: run, Options: storage.TxOptions{Owner: "books", Settings: settings},
 			})
 			must(t, err)
 			return timeout, strings.Contains(fmt.Sprint(seen.sql), "FROM pg_settings")

@@ -8,11 +8,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/store/pgstore"
@@ -81,7 +82,7 @@ func newStore(s setup, pool *pgxpool.Pool) *store {
 	st := &store{Store: events.NewStore(pool)}
 	if s.catalogue != "three" {
 		// Jobs count as one owner of the pool, and need none of the fixture's statements.
-		catalogue := pgstore.NewCatalogue(pgstore.Settings{HasJobs: true}, pgstore.Queries{})
+		catalogue := pgstore.NewCatalogue(store.Settings{HasJobs: true}, pgstore.Queries{})
 		st.pool = pgstore.NewPgx(catalogue, pool, len(consumers[s.catalogue])-1)
 	}
 	return st
@@ -100,8 +101,8 @@ func (s *store) InTx(
 }
 
 // Listen makes the service poll, because LISTEN would stop the simulated clock.
-func (*store) Listen(context.Context, storage.ListenParams) (storage.ListenResult, error) {
-	return storage.ListenResult{}, storage.ErrUnsupported
+func (*store) Listen(context.Context, eventstore.ListenParams) (eventstore.ListenResult, error) {
+	return eventstore.ListenResult{}, eventstore.ErrUnsupported
 }
 
 func (s *store) enqueue(ctx context.Context, tx pgx.Tx, k kind, n int64) (err error) {

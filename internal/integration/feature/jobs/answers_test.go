@@ -10,13 +10,16 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	lite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestOnlyADeliberateAnswerCommits(t *testing.T) {
@@ -86,9 +89,11 @@ func TestRequestGetsAnAnswerAfterCancelTx(t *testing.T) {
 
 // interruptedStore calls beforeReview between a request's read of its key and the key's review.
 type interruptedStore struct {
-	*lite.Store
+	*storetest.Store
 	beforeReview func()
 }
+
+func (s interruptedStore) Parts() storage.Parts { return s.ReplacedBy(s) }
 
 func (s interruptedStore) ReadKeyExpiry(
 	ctx context.Context, id []byte,
@@ -104,7 +109,7 @@ func TestRequestFollowsAKeyThatAConcurrentCopyHasReused(t *testing.T) {
 	endpoint := &idempotency.Endpoint{
 		Name: "pay", TTL: time.Hour, Timeout: time.Minute, FinishWait: time.Millisecond,
 	}
-	send := func(s idempotency.Store[*sql.Tx]) {
+	send := func(s storage.Store) {
 		_, err := idempotency.Finish(t.Context(), s, endpoint,
 			idempotency.Request{Scope: "caller", Key: uuid.Max.String()},
 			func(context.Context, *sql.Tx) (lite.PaymentCaptureV1, error) {
@@ -116,7 +121,7 @@ func TestRequestFollowsAKeyThatAConcurrentCopyHasReused(t *testing.T) {
 	}
 	send(store)
 	w.exec("DELETE FROM job")
-	send(interruptedStore{store, func() {
+	send(interruptedStore{storetest.Of(store), func() {
 		w.exec("DELETE FROM idempotency_key")
 		send(store)
 	}})

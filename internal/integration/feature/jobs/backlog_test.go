@@ -11,10 +11,13 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // In each table, the row that needs attention follows 10,000 others.
@@ -96,7 +99,9 @@ func TestRunnerReportsAnIncompleteCount(t *testing.T) {
 // uncountableStore has so many jobs that a full count times out.
 type uncountableStore struct{ jobs.Store }
 
-func (s uncountableStore) JobStore() jobstore.DB { return uncountableDB{s.Store.JobStore()} }
+func (s uncountableStore) Parts() storage.Parts {
+	return storetest.WithJobs(s.Store, uncountableDB{parts.Of(s.Store).Jobs})
+}
 
 type uncountableDB struct{ jobstore.DB }
 

@@ -11,11 +11,15 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // meteredStore records how many index entries the cheapest claim of a job has read.
@@ -24,7 +28,9 @@ type meteredStore struct {
 	db *meteredDB
 }
 
-func (s meteredStore) JobStore() jobstore.DB { return s.db }
+func (s meteredStore) Parts() storage.Parts {
+	return storetest.WithJobs(s.Store, s.db)
+}
 
 type meteredDB struct {
 	jobstore.DB
@@ -43,7 +49,7 @@ func (d *meteredDB) Transact(
 		s, err := d.In(ctx, tx)
 		claim := &watchedClaim{Statements: s}
 		count := func() error { return tx.(pgx.Tx).QueryRow(ctx, reads, n).Scan(&n) }
-		err = errors.Join(err, execIn(ctx, tx, outboxdb.PlanRead), count(), f(claim), count())
+		err = errors.Join(err, execIn(ctx, tx, queries.PlanRead), count(), f(claim), count())
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		if err == nil && claim.started {
@@ -82,7 +88,7 @@ func TestOrderedClaimsSkipJobsThatAnOldSnapshotKeeps(t *testing.T) {
 		w.enqueue(events.ChoreCallV1{})
 	}
 	w.exec("UPDATE job SET key = seq")
-	db := &meteredDB{DB: w.store.JobStore(), w: w, fewest: 1000}
+	db := &meteredDB{DB: parts.Of(w.store).Jobs, w: w, fewest: 1000}
 	q := w.chores(nil)
 	q.Limit = 2
 	r, err := jobs.NewRunner(meteredStore{w.store, db}, jobs.Config{}, q)
@@ -122,7 +128,7 @@ func TestMySQLClaimsReadLittleOfABacklog(t *testing.T) {
 		FROM job_lock a, job_lock b WHERE b.n BETWEEN 1 AND 3 ORDER BY a.n`)
 	w.exec("ANALYZE TABLE job")
 	w.must(w.transact(ctx, func(tx any) error {
-		s, err := w.store.JobStore().In(ctx, tx)
+		s, err := parts.Of(w.store).Jobs.In(ctx, tx)
 		w.must(err)
 		before := w.mysqlReads(tx)
 		check := func(_ any, err error) {

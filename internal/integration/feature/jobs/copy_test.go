@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestErrorOfASchemaOnlyCopyRepairsIt(t *testing.T) {
@@ -15,21 +17,22 @@ func TestErrorOfASchemaOnlyCopyRepairsIt(t *testing.T) {
 		w := newWorld(t, engine)
 		if engine == "mysql" {
 			w.exec("DELETE FROM job_lock")
-			found, err := w.store.Inspect(t.Context(), storage.InspectParams{Diagnose: true})
+			found, err := parts.Of(w.store).Inspect(t.Context(),
+				eventstore.InspectParams{Diagnose: true})
 			w.must(err)
 			w.want("verify names the table", strings.Contains(fmt.Sprint(found), "job_lock"), true)
 			defer w.await("SELECT count(*) FROM job_lock WHERE n BETWEEN 1 AND 1024", 1024)
 		}
 		w.exec("DELETE FROM outbox_schema")
 		w.exec("DELETE FROM outbox_meta")
-		relay := storage.JoinParams{Relay: storage.ID{1}, Lease: time.Minute}
-		_, err := w.store.Join(t.Context(), relay)
+		relay := eventstore.JoinParams{Relay: storage.ID{1}, Lease: time.Minute}
+		_, err := parts.Of(w.store).Join(t.Context(), relay)
 		inserts := regexp.MustCompile(`INSERT[^;]*`).FindAllString(fmt.Sprint(err), -1)
 		for _, insert := range inserts {
 			w.exec(insert)
 		}
-		_, err = w.store.Join(t.Context(), relay)
+		_, err = parts.Of(w.store).Join(t.Context(), relay)
 		w.must(err)
-		w.must(w.store.JobStore().Check(t.Context()))
+		w.must(parts.Of(w.store).Jobs.Check(t.Context()))
 	})
 }

@@ -10,13 +10,17 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/storequeries"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // probed is a PostgreSQL store that counts the calls with which a runner looks for work.
@@ -27,7 +31,9 @@ type probed struct {
 	shared, full, own, scans atomic.Int64
 }
 
-func (p *probed) JobStore() jobstore.DB { return probedDB{p.Store.JobStore(), p} }
+func (p *probed) Parts() storage.Parts {
+	return storetest.WithJobs(p.Store, probedDB{parts.Of(p.Store).Jobs, p})
+}
 
 type probedDB struct {
 	jobstore.DB
@@ -135,10 +141,10 @@ func TestShortProbeSkipsJobsThatAnOldSnapshotKeeps(t *testing.T) {
 			const fetched = `SELECT sum(pg_stat_get_xact_blocks_fetched(oid)) - $1 FROM pg_class
 				WHERE relname LIKE 'job%'`
 			tx := own.(pgx.Tx)
-			w.must(execIn(ctx, tx, outboxdb.PlanRead))
+			w.must(execIn(ctx, tx, queries.PlanRead))
 			w.must(tx.QueryRow(ctx, fetched, 0).Scan(&n))
 			statements := storequeries.Postgres(t, "../../../fixtures/postgresql/payments")
-			_, err := outboxdb.New(tx, statements).ProbeJobs(ctx, outboxdb.ProbeJobsParams{
+			_, err := queries.New(tx, statements).ProbeJobs(ctx, queries.ProbeJobsParams{
 				Queues: []string{"q", "q"}, States: []string{"ready", "ready"},
 				Priorities: []int32{3, 1 << 30},
 				FromsUs:    []int64{-back.Microseconds(), 0}, TosUs: []int64{0, 0},
@@ -165,7 +171,7 @@ func TestHandlersRingOnlyAfterCommittingAnEnqueue(t *testing.T) {
 }
 
 func (w *world) checkRings() {
-	rings, stop := w.store.Doorbell().Wait()
+	rings, stop := parts.Of(w.store).Doorbell.Wait()
 	defer stop()
 	var early bool
 	queue := w.chores(func(ctx context.Context, tx any, n int64) (err error) {

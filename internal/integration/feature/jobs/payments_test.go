@@ -9,10 +9,12 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	lite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
@@ -75,8 +77,9 @@ func TestConsumerEnqueuesAJobThatEmitsOnce(t *testing.T) {
 		w, ctx, charge := newWorld(t, engine), t.Context(), uuid.New()
 		m := &outbox.Message{
 			ID: uuid.New(), Type: "charge.created", Version: 1, Source: events.Service,
-			ContentType: storage.ContentType, Payload: fmt.Appendf(nil, `{"charge_id":%q}`, charge),
-			Headers: map[string]string{"traceparent": trace},
+			ContentType: eventstore.ContentType,
+			Payload:     fmt.Appendf(nil, `{"charge_id":%q}`, charge),
+			Headers:     map[string]string{"traceparent": trace},
 		}
 		var q jobs.Queue
 		var err error
@@ -97,8 +100,8 @@ func TestConsumerEnqueuesAJobThatEmitsOnce(t *testing.T) {
 		w.must(err)
 		w.want("result", []any{string(status.Result), status.Attempts}, `[{"reference":"r"} 2]`)
 		jobstest.RequireEnqueued(t, w.store, nil, events.ReceiptSendV1{ChargeID: charge})
-		found, err := w.store.FindEvents(ctx,
-			storage.FindEventsParams{State: storage.StatePending, Limit: 9, Payloads: true})
+		found, err := parts.Of(w.store).FindEvents(ctx,
+			eventstore.FindEventsParams{State: eventstore.StatePending, Limit: 9, Payloads: true})
 		if err != nil || len(found.Events) != 1 {
 			t.Fatalf("got %d events and %v, want one event", len(found.Events), err)
 		}

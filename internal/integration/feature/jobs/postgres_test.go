@@ -11,9 +11,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -167,8 +169,8 @@ func TestStatementsReadFewPagesWhateverTheStatistics(t *testing.T) {
 
 func (w *world) checkPages(tx pgx.Tx) {
 	ctx, before := w.t.Context(), 0
-	s, err := w.store.JobStore().In(ctx, tx)
-	w.must(errors.Join(err, execIn(ctx, tx, outboxdb.PlanRead)))
+	s, err := parts.Of(w.store).Jobs.In(ctx, tx)
+	w.must(errors.Join(err, execIn(ctx, tx, queries.PlanRead)))
 	pages := func() (n int) {
 		w.must(tx.QueryRow(ctx, `SELECT sum(pg_stat_get_xact_blocks_fetched(oid)) FROM pg_class
 			WHERE relname LIKE 'job%'`).Scan(&n))
@@ -192,12 +194,12 @@ func (w *world) checkPages(tx pgx.Tx) {
 	check(s.Seeker().Startable(ctx, c, []int64{6, 9}))
 	check(s.Seeker().LastReady(ctx, "q", "k0"))
 	check(s.Seeker().StillRunning(ctx, []int64{600}))
-	check(s.Due(ctx, jobstore.Scan{Queue: "q", State: jobs.StateDone, Limit: 1000}))
-	check(s.Move(ctx, refs, jobstore.Move{From: jobs.StateReady, To: jobs.StateDead}))
-	check(s.Delete(ctx, refs, jobs.StateDead))
+	check(s.Due(ctx, jobstore.Scan{Queue: "q", State: jobstore.Done, Limit: 1000}))
+	check(s.Move(ctx, refs, jobstore.Move{From: jobstore.Ready, To: jobstore.Dead}))
+	check(s.Delete(ctx, refs, jobstore.Dead))
 	check(s.Complete(ctx, refs[0]))
 	check(s.Get(ctx, ids, true))
 	check(s.List(ctx, jobstore.Page{Limit: 5}))
-	check(s.Count(ctx, jobstore.Scan{Queue: "q", State: jobs.StateReady, Limit: 5}))
+	check(s.Count(ctx, jobstore.Scan{Queue: "q", State: jobstore.Ready, Limit: 5}))
 	check(s.NextQueue(ctx, "q"))
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
@@ -32,7 +33,7 @@ func TestOperatorSeesAndRunsASchedule(t *testing.T) {
 		}}}
 		run("status", "ledger.close .* not started")
 		jobstest.Drain(t, w.store, queue)
-		w.must(w.store.JobStore().SetControl(t.Context(), jobstore.Control{
+		w.must(parts.Of(w.store).Jobs.SetControl(t.Context(), jobstore.Control{
 			Name: "schedule:ledger.close", LastTick: time.Now().AddDate(0, 0, -3),
 		}))
 		run("status", "ledger.close .* overdue")

@@ -7,9 +7,12 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/integration/feature/jobtest"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestChangeWithAFullPoolMissesNoNewerJob(t *testing.T) {
@@ -44,7 +47,7 @@ func TestChangeWithAFullPoolMissesNoNewerJob(t *testing.T) {
 			}
 			w.must(err)
 			for _, ref := range refs {
-				r, err := w.store.JobStore().Editor().Inspect(ctx, ref.ID)
+				r, err := parts.Of(w.store).Jobs.Editor().Inspect(ctx, ref.ID)
 				w.must(err)
 				w.want(engine+" "+name, r.Cancel || r.AvailableAt.After(r.Now), true)
 			}
@@ -68,7 +71,7 @@ func TestChangeWithoutASecondConnectionFailsUnlessItHasFoundTheJob(t *testing.T)
 		w.must(cancel(jobs.ByID(w.enqueue(reminder).ID), brief))
 		w.enqueue(reminder)
 		w.want("code", sqlState(cancel(jobs.ByUnique(reminder), brief)), "40001")
-		lasting := cancel(jobs.ByUnique(reminder), storage.ErrUnsupported)
+		lasting := cancel(jobs.ByUnique(reminder), eventstore.ErrUnsupported)
 		w.want("a lasting failure is refused", lasting != nil, true)
 		w.want("its code", sqlState(lasting), "")
 	}
@@ -80,7 +83,9 @@ type withoutSecondConnection struct {
 	err error
 }
 
-func (s withoutSecondConnection) JobStore() jobstore.DB { return fullDB{s.Store.JobStore(), s.err} }
+func (s withoutSecondConnection) Parts() storage.Parts {
+	return storetest.WithJobs(s.Store, fullDB{parts.Of(s.Store).Jobs, s.err})
+}
 
 type fullDB struct {
 	jobstore.DB

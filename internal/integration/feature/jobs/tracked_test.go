@@ -8,7 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 )
@@ -97,7 +98,7 @@ func TestMySQLSnapshotWithoutASecondConnectionFindsAJobByItsID(t *testing.T) {
 	t.Parallel()
 	w, ctx := newWorld(t, "mysql"), t.Context()
 	app := open(t, w.url)
-	store := withoutSecondConnection{app.store, storage.ErrUnsupported}
+	store := withoutSecondConnection{app.store, eventstore.ErrUnsupported}
 	w.must(app.transact(ctx, func(tx any) error {
 		w.must(execIn(ctx, tx, "SELECT count(*) FROM job"))
 		newer := w.enqueue(reminder)
@@ -111,7 +112,7 @@ func TestMySQLSnapshotWithoutASecondConnectionFindsAJobByItsID(t *testing.T) {
 func TestBulkEnqueueIsRecognisedByItsGuards(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "postgresql")
-	db := w.store.JobStore()
+	db := parts.Of(w.store).Jobs
 	w.must(w.transact(t.Context(), func(tx any) error {
 		s, err := db.In(t.Context(), tx)
 		for lock := 1; lock <= 20 && err == nil; lock++ {

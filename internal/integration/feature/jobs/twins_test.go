@@ -7,7 +7,10 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/integration/feature/jobtest"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestCancelFindsTheJobThatReplacedItsTargetMeanwhile(t *testing.T) {
@@ -31,7 +34,7 @@ func TestCancelFindsTheJobThatReplacedItsTargetMeanwhile(t *testing.T) {
 			w.want(engine+": waiting jobs", m.Waiting, 1)
 			return err
 		}))
-		r, err := w.store.JobStore().Editor().Inspect(ctx, replacement.ID)
+		r, err := parts.Of(w.store).Jobs.Editor().Inspect(ctx, replacement.ID)
 		w.must(err)
 		w.want(engine+": the replacement is cancelled", r.Cancel, true)
 	}
@@ -43,8 +46,8 @@ type racingStore struct {
 	interrupt func()
 }
 
-func (s racingStore) JobStore() jobstore.DB {
-	return racingDB{s.Store.JobStore(), s.interrupt}
+func (s racingStore) Parts() storage.Parts {
+	return storetest.WithJobs(s.Store, racingDB{parts.Of(s.Store).Jobs, s.interrupt})
 }
 
 type racingDB struct {

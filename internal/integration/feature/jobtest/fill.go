@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
@@ -16,7 +17,7 @@ func Fill(ctx context.Context, store jobs.Store, db *sql.DB, size int) (release 
 	defer cancel()
 	var taken []*sql.Conn
 	// SQLite's store always reports a spare connection, so db's own count is checked too.
-	for ctx.Err() == nil && db.Stats().InUse < size && store.JobStore().Spare() {
+	for ctx.Err() == nil && db.Stats().InUse < size && parts.Of(store).Jobs.Spare() {
 		// The store may take the last connection first, so one attempt must not wait for long.
 		attempt, cancel := context.WithTimeout(ctx, time.Second)
 		conn, err := db.Conn(attempt)

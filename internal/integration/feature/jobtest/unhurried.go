@@ -6,9 +6,12 @@ import (
 	"errors"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 type declaringStore interface {
@@ -24,7 +27,9 @@ func Unhurried(store jobs.Store) jobs.Store { return unhurried{store.(declaringS
 
 type unhurried struct{ declaringStore }
 
-func (s unhurried) JobStore() jobstore.DB { return unhurriedDB{s.declaringStore.JobStore()} }
+func (s unhurried) Parts() storage.Parts {
+	return storetest.WithJobs(s.declaringStore, unhurriedDB{parts.Of(s.declaringStore).Jobs})
+}
 
 type unhurriedDB struct{ jobstore.DB }
 

@@ -8,16 +8,17 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/rogpeppe/go-internal/testscript"
+
 	postgresql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/rogpeppe/go-internal/testscript"
 )
 
 // witness is a consumer of the service, which can give up on everything.
 type witness struct {
-	inbox   inboxstore.Maintained
+	inbox   inbox.Maintained
 	givesUp bool
 	handled []string // the numbers of the events
 	acked   int      // messages of the broker

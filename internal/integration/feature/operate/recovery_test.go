@@ -16,27 +16,31 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
 )
 
 // lateSettle is a store that refuses to settle the first event until the others are settled.
 type lateSettle struct {
-	storage.Store
+	*storetest.Store
 	first  outbox.ID
 	others atomic.Int64 // that are not settled yet
 }
 
+func (s *lateSettle) Parts() storage.Parts { return s.ReplacedBy(s) }
+
 func (s *lateSettle) Settle(
-	ctx context.Context, p storage.SettleParams,
-) (storage.SettleResult, error) {
+	ctx context.Context, p eventstore.SettleParams,
+) (eventstore.SettleResult, error) {
 	isFirst := func(at storage.Position) bool { return at.Event == s.first }
 	if s.others.Load() > 0 && slices.ContainsFunc(p.Published, isFirst) {
-		return storage.SettleResult{}, errors.New("refused")
+		return eventstore.SettleResult{}, errors.New("refused")
 	}
 	result, err := s.Store.Settle(ctx, p)
 	s.others.Add(-int64(result.Published))
@@ -55,7 +59,7 @@ func TestRetainedEventsKeepTheirOrderAfterARefusedSettle(t *testing.T) {
 				must(t, err)
 				ids = append(ids, id)
 			}
-			store := &lateSettle{Store: s.store, first: ids[0]}
+			store := &lateSettle{Store: storetest.Of(s.store), first: ids[0]}
 			store.others.Store(2)
 			broker := &outboxtest.RecordingPublisher{}
 			// Each refusal halves the next settle and doubles the pause before it, so the default

@@ -11,17 +11,19 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/pressly/goose/v3"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	postgresql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 	services "github.com/outboxgen/outboxgen/runtime/service"
-	"github.com/pressly/goose/v3"
 )
 
 // TestTablesWithAPrefixAndARetention runs every command on tables that have other names, and keep
@@ -109,7 +111,8 @@ func checkClockSetBack(t *testing.T, pool *sql.DB, store services.Store) {
 // publishAndLook publishes the event that waits, and runs commands.
 func publishAndLook(t *testing.T, c operate.Config) {
 	t.Helper()
-	if _, err := c.Service.Store.Maintain(t.Context(), storage.MaintainParams{}); err != nil {
+	if _, err := parts.Of(c.Service.Store).Maintain(t.Context(),
+		eventstore.MaintainParams{}); err != nil {
 		t.Fatal(err)
 	}
 	broker := &outboxtest.RecordingPublisher{}
@@ -141,8 +144,8 @@ func publishAndLook(t *testing.T, c operate.Config) {
 		t.Errorf("got %+v, want one event for all, then for witness, and then to be applied again",
 			messages)
 	}
-	counted, err := c.Service.Store.CountEvents(t.Context(),
-		storage.CountEventsParams{State: storage.StatePublished})
+	counted, err := parts.Of(c.Service.Store).CountEvents(t.Context(),
+		eventstore.CountEventsParams{State: eventstore.StatePublished})
 	if err != nil || len(counted.Counts) != 1 || counted.Counts[0].Events != 1 {
 		t.Errorf("got %+v and error %v, want one published event", counted.Counts, err)
 	}

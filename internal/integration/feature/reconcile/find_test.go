@@ -10,8 +10,11 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 var errRejected = outbox.Permanent(errors.New("rejected"))
@@ -35,25 +38,27 @@ func TestFindReportsOnlyDueRowsWithoutEvents(t *testing.T) {
 
 // interrupted calls a function before one of the searches for events.
 type interrupted struct {
-	store
+	*storetest.Store
 	searches int
 	call     func()
 	elapsed  time.Duration // added to the database's clock
 }
 
+func (s *interrupted) Parts() storage.Parts { return s.ReplacedBy(s) }
+
 func (s *interrupted) FindEvents(
-	ctx context.Context, p storage.FindEventsParams,
-) (storage.FindEventsResult, error) {
+	ctx context.Context, p eventstore.FindEventsParams,
+) (eventstore.FindEventsResult, error) {
 	if s.searches--; s.searches == -1 {
 		s.call()
 	}
-	return s.store.FindEvents(ctx, p)
+	return s.Store.FindEvents(ctx, p)
 }
 
 func (s *interrupted) Inspect(
-	ctx context.Context, p storage.InspectParams,
-) (storage.InspectResult, error) {
-	r, err := s.store.Inspect(ctx, p)
+	ctx context.Context, p eventstore.InspectParams,
+) (eventstore.InspectResult, error) {
+	r, err := s.Store.Inspect(ctx, p)
 	r.Now = r.Now.Add(s.elapsed)
 	return r, err
 }

@@ -22,7 +22,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	postgresql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/personal/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/reconcilestore"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
@@ -165,7 +164,7 @@ func (w *world) wantMissing(s reconcile.Store, want ...string) {
 	w.Helper()
 	var got []string
 	for _, r := range s.ReconcileRules() {
-		w.must(r.Find(w.Context(), s, func(f reconcilestore.Finding) error {
+		w.must(r.Find(w.Context(), s, func(f reconcile.Finding) error {
 			got = append(got, f.Key)
 			return nil
 		}))

@@ -10,10 +10,13 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // backlog inserts n pending events with payloads of about size bytes into all shards, and has the
@@ -36,21 +39,25 @@ func (w *world) insert(n, size int) {
 
 // watched is a store that records what the relay asks for and how much it has in memory.
 type watched struct {
-	*events.Store
+	*storetest.Store
 	events, bytes         atomic.Int64 // read, and not settled yet
 	mostEvents, mostBytes int64
 
 	mu    sync.Mutex
 	sizes map[storage.Position]int64
-	last  storage.ReadParams
+	last  eventstore.ReadParams
 	fresh []storage.Position // the events that only the last read has returned
 }
 
+func (s *watched) Parts() storage.Parts { return s.ReplacedBy(s) }
+
 func watch(store *events.Store) *watched {
-	return &watched{Store: store, sizes: map[storage.Position]int64{}}
+	return &watched{Store: storetest.Of(store), sizes: map[storage.Position]int64{}}
 }
 
-func (s *watched) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
+func (s *watched) Read(
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
 	r, err := s.Store.Read(ctx, p)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -70,12 +77,12 @@ func (s *watched) Read(ctx context.Context, p storage.ReadParams) (storage.ReadR
 // Watermark forgets a read that the relay has to discard. That happens whenever a long transaction
 // ends, even in another test's database.
 func (s *watched) Watermark(
-	ctx context.Context, p storage.WatermarkParams,
-) (storage.WatermarkResult, error) {
+	ctx context.Context, p eventstore.WatermarkParams,
+) (eventstore.WatermarkResult, error) {
 	r, err := s.Store.Watermark(ctx, p)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	beganTooLate := func(read storage.ShardRead) bool { return read.After > r.LateAfter }
+	beganTooLate := func(read eventstore.ShardRead) bool { return read.After > r.LateAfter }
 	if r.Late && slices.ContainsFunc(s.last.Shards, beganTooLate) {
 		for _, at := range s.fresh {
 			s.events.Add(-1)
@@ -88,8 +95,8 @@ func (s *watched) Watermark(
 }
 
 func (s *watched) Settle(
-	ctx context.Context, p storage.SettleParams,
-) (storage.SettleResult, error) {
+	ctx context.Context, p eventstore.SettleParams,
+) (eventstore.SettleResult, error) {
 	r, err := s.Store.Settle(ctx, p)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,7 +107,7 @@ func (s *watched) Settle(
 	return r, err
 }
 
-func (s *watched) lastRead() storage.ReadParams {
+func (s *watched) lastRead() eventstore.ReadParams {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.last
@@ -166,7 +173,7 @@ func TestAnOldSnapshotDoesNotMakeReadsSlow(t *testing.T) {
 }
 
 // startOf returns the parameters of a read of the same shards from their beginning.
-func startOf(p storage.ReadParams) storage.ReadParams {
+func startOf(p eventstore.ReadParams) eventstore.ReadParams {
 	p.Shards, p.Known = slices.Clone(p.Shards), nil
 	for i := range p.Shards {
 		p.Shards[i].After = 0

@@ -13,7 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -74,7 +75,7 @@ func TestABatchWithoutOutcomesIsNobodysFault(t *testing.T) {
 				return bad(make([]error, len(batch)))
 			}}
 			simulateWith(t, outbox.Config{Logger: log.logger()}, p,
-				func(w *world, store *outboxtest.MemStore, relay *outbox.Relay) {
+				func(w *world, store *memstore.Store, relay *outbox.Relay) {
 					commit(w.T, store, things(50, 4)...)
 					time.Sleep(time.Minute)
 					w.equal("left", len(store.Pending()), 0)
@@ -99,7 +100,7 @@ func TestABatchWithoutOutcomesIsNobodysFault(t *testing.T) {
 func TestABatchWithoutOutcomesIsNotWaitedForOneByOne(t *testing.T) {
 	b := newBroker()
 	p := batchFunc{b, func(context.Context, []*outbox.Message) []error { return nil }}
-	simulate(t, p, func(w *world, store *outboxtest.MemStore, relay *outbox.Relay) {
+	simulate(t, p, func(w *world, store *memstore.Store, relay *outbox.Relay) {
 		commit(w.T, store, about{"mute", 0})
 		time.Sleep(time.Second) // it has answered
 		b.set("mute", true)
@@ -157,7 +158,7 @@ func TestBatchPublishersThatMisbehaveLoseNothing(t *testing.T) {
 		}
 		return ways[n](ctx, batch, errs)
 	}}
-	simulate(t, p, func(w *world, store *outboxtest.MemStore, relay *outbox.Relay) {
+	simulate(t, p, func(w *world, store *memstore.Store, relay *outbox.Relay) {
 		const keys, each = 60, 40
 		for n := range each {
 			var list []outbox.Event
@@ -193,7 +194,7 @@ func TestOneBadEventOfABatchCostsOnlyItself(t *testing.T) {
 				}})
 			simulateWith(t, outbox.Config{
 				Logger: silent(), MaxAttempts: 3, MaxRetryDelay: time.Second,
-			}, p, func(w *world, store *outboxtest.MemStore, relay *outbox.Relay) {
+			}, p, func(w *world, store *memstore.Store, relay *outbox.Relay) {
 				commit(w.T, store, things(20, 3)...)
 				time.Sleep(time.Minute)
 				w.once(recording.Messages(), 59)
@@ -214,9 +215,9 @@ func TestEventsThatMayHaveEndedTheirProcessTravelAlone(t *testing.T) {
 		store, ids := memory(t, things(40, 1)...)
 		w := &world{T: t}
 		vanished := w.join(store, time.Second)
-		p := storage.SettleParams{Relay: vanished, Owned: w.takeAll(store, vanished)}
+		p := eventstore.SettleParams{Relay: vanished, Owned: w.takeAll(store, vanished)}
 		for _, row := range store.Pending() {
-			p.Retries = append(p.Retries, storage.Retry{
+			p.Retries = append(p.Retries, eventstore.Retry{
 				Position: row.Position, Attempts: 1, Interrupted: true,
 			})
 		}
@@ -282,7 +283,7 @@ func TestEventsThatMayHaveEndedTheirProcessTravelAlone(t *testing.T) {
 func TestRunEndsSoonThoughBatchesHang(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBroker()
-		store := outboxtest.NewMemStore(shards)
+		store := memstore.New(shards)
 		relay, err := outbox.NewRelay(store, outboxtest.InBatches(b), outbox.Config{
 			Lease: time.Hour, PublishTimeout: 20 * time.Minute, DrainTimeout: 10 * time.Second,
 			Logger: silent(),

@@ -9,10 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -27,7 +28,7 @@ func TestAnEventThatIsResetByHandIsFound(t *testing.T) {
 	recording := &outboxtest.RecordingPublisher{}
 	c := quick()
 	c.MinRetryDelay, c.MaxRetryDelay = 100*time.Hour, 100*time.Hour
-	store := &failingRead{Store: w.store}
+	store := &failingRead{Store: storetest.Of(w.store)}
 	relay, _ := w.run(store, publisherFunc(func(ctx context.Context, m *outbox.Message) error {
 		if down.Load() && m.Key != "well" {
 			return outboxtest.ErrRefused
@@ -63,13 +64,17 @@ func TestAnEventThatIsResetByHandIsFound(t *testing.T) {
 
 // failingRead is a store whose next read fails once failsNext is set.
 type failingRead struct {
-	*events.Store
+	*storetest.Store
 	failsNext atomic.Bool
 }
 
-func (s *failingRead) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
+func (s *failingRead) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (s *failingRead) Read(
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
 	if s.failsNext.Swap(false) {
-		return storage.ReadResult{}, io.ErrUnexpectedEOF
+		return eventstore.ReadResult{}, io.ErrUnexpectedEOF
 	}
 	return s.Store.Read(ctx, p)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -38,7 +38,7 @@ func TestAnInvalidTraceparentCostsNeitherTransactionNorDelivery(t *testing.T) {
 		w.must(err)
 		w.must(tx.Commit(t.Context()))
 		m := delivery()
-		m.Headers = map[string]string{storage.HeaderTraceparent: traceparent}
+		m.Headers = map[string]string{eventstore.HeaderTraceparent: traceparent}
 		outcome, err := events.NewWitness(w.store, emitting{}).Handle(t.Context(), m)
 		w.must(err)
 		w.equal("outcome", outcome, inbox.OutcomeApplied)

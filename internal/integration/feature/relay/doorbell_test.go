@@ -12,11 +12,15 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -161,17 +165,21 @@ func TestAListenerThatLosesItsConnectionListensAgain(t *testing.T) {
 }
 
 // failingListener is a store whose Listen always fails.
-type failingListener struct{ *events.Store }
+type failingListener struct{ *storetest.Store }
 
-func (failingListener) Listen(context.Context, storage.ListenParams) (storage.ListenResult, error) {
-	return storage.ListenResult{}, errors.New("no connection")
+func (s failingListener) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (failingListener) Listen(
+	context.Context, eventstore.ListenParams,
+) (eventstore.ListenResult, error) {
+	return eventstore.ListenResult{}, errors.New("no connection")
 }
 
 func TestPollingFindsEventsWhileNobodyListens(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	recording := &outboxtest.RecordingPublisher{}
-	relay, _ := w.run(failingListener{w.store}, recording, quick())
+	relay, _ := w.run(failingListener{storetest.Of(w.store)}, recording, quick())
 	for n := range 20 {
 		w.insertElsewhere(fmt.Sprint("key ", n))
 		w.published(recording, n+1)
@@ -186,7 +194,7 @@ func TestStoresShareNoDoorbell(t *testing.T) {
 	t.Parallel()
 	w, other := newWorld(t), newWorld(t)
 	heard := func(s *events.Store) func() bool {
-		rings, stop := s.Doorbell().Wait()
+		rings, stop := parts.Of(s).Doorbell.Wait()
 		t.Cleanup(stop)
 		return func() bool {
 			select {

@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // TestTheBacklogIsCounted checks the number of pending events and the age of the oldest, while
@@ -39,13 +40,13 @@ func TestTheBacklogIsCounted(t *testing.T) {
 func TestCountingALargeBacklogIsCheap(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.insert(storage.BacklogLimit+20_000, 10)
+	w.insert(eventstore.BacklogLimit+20_000, 10)
 	w.exec(`UPDATE outbox SET created_at = now() - interval '2 hours' WHERE seq = 1`)
 	b := w.countBacklog(w.store)
-	w.equal("pending", b.Pending, storage.BacklogLimit)
+	w.equal("pending", b.Pending, eventstore.BacklogLimit)
 	w.equal("hours", b.Oldest.Truncate(time.Hour), 2*time.Hour)
-	w.insertDead(storage.BacklogLimit + 1)
-	w.equal("dead", w.countBacklog(w.store).DeadLetters, storage.BacklogLimit)
+	w.insertDead(eventstore.BacklogLimit + 1)
+	w.equal("dead", w.countBacklog(w.store).DeadLetters, eventstore.BacklogLimit)
 }
 
 func (w *world) insertDead(n int) {

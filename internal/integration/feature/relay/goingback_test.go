@@ -11,9 +11,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -193,7 +195,7 @@ func TestCrashesOfTheDatabaseCostNoAttempts(t *testing.T) {
 	for i := range stores {
 		c := unhurried()
 		c.MaxAttempts = 1
-		stores[i] = &counting{Store: events.NewStore(connect(t, w.url))}
+		stores[i] = &counting{Store: storetest.Of(events.NewStore(connect(t, w.url)))}
 		relays[i], _ = w.run(stores[i], gate, c)
 	}
 	stop := make(chan struct{})

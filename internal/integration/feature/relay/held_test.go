@@ -9,43 +9,49 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
 // counting is a store that counts what the relay reads.
 type counting struct {
-	storage.Store
+	*storetest.Store
 	rows, keys atomic.Int64
 	charged    atomic.Int64 // attempts charged to the events before they were read
 }
 
-func (s *counting) count(items []storage.Item) {
+func (s *counting) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (s *counting) count(items []eventstore.Item) {
 	s.rows.Add(int64(len(items)))
 	for i := range items {
 		s.charged.Add(int64(items[i].Attempts))
 	}
 }
 
-func (s *counting) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
+func (s *counting) Read(
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
 	r, err := s.Store.Read(ctx, p)
 	s.count(r.Items)
 	return r, err
 }
 
 func (s *counting) ReadDue(
-	ctx context.Context, p storage.ReadDueParams,
-) (storage.ReadDueResult, error) {
+	ctx context.Context, p eventstore.ReadDueParams,
+) (eventstore.ReadDueResult, error) {
 	r, err := s.Store.ReadDue(ctx, p)
 	s.count(r.Items)
 	return r, err
 }
 
 func (s *counting) ReadKeys(
-	ctx context.Context, p storage.ReadKeysParams,
-) (storage.ReadKeysResult, error) {
+	ctx context.Context, p eventstore.ReadKeysParams,
+) (eventstore.ReadKeysResult, error) {
 	s.keys.Add(int64(len(p.Keys)))
 	r, err := s.Store.ReadKeys(ctx, p)
 	s.count(r.Items)
@@ -70,7 +76,7 @@ func TestManyHeldKeysGoOnAsABacklog(t *testing.T) {
 				convert_to('{"n":' || i || '}', 'UTF8'), 'application/json'
 				FROM generate_series(1, $2::integer) AS i`, keys, keys*each)
 			w.exec(`ANALYZE outbox`)
-			store := &counting{Store: w.store}
+			store := &counting{Store: storetest.Of(w.store)}
 			recording := &outboxtest.RecordingPublisher{}
 			var up atomic.Bool
 			c := quick()

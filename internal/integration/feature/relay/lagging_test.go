@@ -8,24 +8,29 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
 // switchingStore changes to another server between a relay's check and its read. It waits for a
 // read that has no status, and that begins after a seq in every shard.
 type switchingStore struct {
-	*events.Store
+	*storetest.Store
 	after      int64
 	switchOver func()
 	isDone     atomic.Bool
 }
 
+func (s *switchingStore) Parts() storage.Parts { return s.ReplacedBy(s) }
+
 func (s *switchingStore) Read(
-	ctx context.Context, p storage.ReadParams,
-) (storage.ReadResult, error) {
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
 	isDue := p.Status == nil && len(p.Shards) == shards
 	for _, shard := range p.Shards {
 		isDue = isDue && shard.After >= s.after
@@ -64,16 +69,17 @@ func TestKeyKeepsItsOrderWhenAReadReachesAPromotedStandby(t *testing.T) {
 
 	way := w.gateway(db.URL)
 	pool := connect(t, way.url)
-	store := &switchingStore{Store: events.NewStore(pool), after: lost, switchOver: func() {
-		way.lead(w, promoted.url)
-		pool.Reset() // so that the read connects to the standby at once, and sees no error
-	}}
+	store := &switchingStore{Store: storetest.Of(events.NewStore(pool)), after: lost,
+		switchOver: func() {
+			way.lead(w, promoted.url)
+			pool.Reset() // so that the read connects to the standby at once, and sees no error
+		}}
 	config := quick()
 	config.PollInterval = 0 // with the default, not every read has a status
 	recording := new(outboxtest.RecordingPublisher)
 	w.run(store, recording, config)
 	eventually.True(w, "the relay has changed to the standby", func() bool {
-		store.Doorbell().Ring()
+		parts.Of(store).Doorbell.RingAll()
 		return store.isDone.Load()
 	})
 

@@ -13,8 +13,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -116,11 +119,11 @@ func (w *world) transactions() map[string]func(f func(pgx.Tx) error) error {
 		"a batch": func(f func(pgx.Tx) error) error {
 			ids := []outbox.ID{uuid.New(), uuid.New()}
 			err := inTx(func(tx pgx.Tx) error {
-				b, err := w.store.BeginBatch(ctx, tx,
-					inboxstore.BeginBatchParams{Consumer: "books", Events: ids})
+				b, err := parts.Of(w.store).Inbox.BeginBatch(ctx, tx,
+					consumerstore.BeginBatchParams{Consumer: "books", Events: ids})
 				w.must(err)
 				for _, id := range ids {
-					_, err := b.Next(ctx, inboxstore.ClaimParams{Consumer: "books", Event: id})
+					_, err := b.Next(ctx, consumerstore.ClaimParams{Consumer: "books", Event: id})
 					w.must(err)
 					if id == ids[0] {
 						w.must(byExec(ctx, tx, insertNumber, 0))

@@ -13,8 +13,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -100,12 +103,14 @@ func (l *line) PublishBatch(ctx context.Context, batch []*outbox.Message) (errs 
 // distant is a store whose payloads cross a line. It records the most bytes of payloads that the
 // relay had read and not settled.
 type distant struct {
-	*outboxtest.MemStore
+	*memstore.Store
 	line
 
 	unsettled   sync.Map // bytes, by position
 	bytes, most atomic.Int64
 }
+
+func (s *distant) Parts() storage.Parts { return storetest.Replace(s.Store, s) }
 
 func (s *distant) carry(ctx context.Context, payloads map[storage.Position][]byte) error {
 	bytes := 0
@@ -129,7 +134,7 @@ func (s *distant) carry(ctx context.Context, payloads map[storage.Position][]byt
 	return nil
 }
 
-func (s *distant) carryItems(ctx context.Context, items []storage.Item) error {
+func (s *distant) carryItems(ctx context.Context, items []eventstore.Item) error {
 	payloads := map[storage.Position][]byte{}
 	for _, i := range items {
 		if len(i.Payload) > 0 {
@@ -139,35 +144,37 @@ func (s *distant) carryItems(ctx context.Context, items []storage.Item) error {
 	return s.carry(ctx, payloads)
 }
 
-func (s *distant) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
-	r, err := s.MemStore.Read(ctx, p)
+func (s *distant) Read(
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
+	r, err := s.Store.Read(ctx, p)
 	return r, errors.Join(err, s.carryItems(ctx, r.Items))
 }
 
 func (s *distant) ReadDue(
-	ctx context.Context, p storage.ReadDueParams,
-) (storage.ReadDueResult, error) {
-	r, err := s.MemStore.ReadDue(ctx, p)
+	ctx context.Context, p eventstore.ReadDueParams,
+) (eventstore.ReadDueResult, error) {
+	r, err := s.Store.ReadDue(ctx, p)
 	return r, errors.Join(err, s.carryItems(ctx, r.Items))
 }
 
 func (s *distant) ReadKeys(
-	ctx context.Context, p storage.ReadKeysParams,
-) (storage.ReadKeysResult, error) {
-	r, err := s.MemStore.ReadKeys(ctx, p)
+	ctx context.Context, p eventstore.ReadKeysParams,
+) (eventstore.ReadKeysResult, error) {
+	r, err := s.Store.ReadKeys(ctx, p)
 	return r, errors.Join(err, s.carryItems(ctx, r.Items))
 }
 
 func (s *distant) ReadPayloads(
-	ctx context.Context, p storage.ReadPayloadsParams,
-) (storage.ReadPayloadsResult, error) {
-	r, err := s.MemStore.ReadPayloads(ctx, p)
+	ctx context.Context, p eventstore.ReadPayloadsParams,
+) (eventstore.ReadPayloadsResult, error) {
+	r, err := s.Store.ReadPayloads(ctx, p)
 	return r, errors.Join(err, s.carry(ctx, r.Payloads))
 }
 
 func (s *distant) Settle(
-	ctx context.Context, p storage.SettleParams,
-) (storage.SettleResult, error) {
+	ctx context.Context, p eventstore.SettleParams,
+) (eventstore.SettleResult, error) {
 	settled := p.Published
 	for _, r := range p.Retries {
 		settled = append(settled, r.Position)
@@ -177,7 +184,7 @@ func (s *distant) Settle(
 			s.bytes.Add(-bytes.(int64))
 		}
 	}
-	return s.MemStore.Settle(ctx, p)
+	return s.Store.Settle(ctx, p)
 }
 
 // refuseForADay takes a moment to refuse each event.
@@ -190,7 +197,7 @@ func TestRefusedLargeEventsStayWithinMaxInFlightBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const keys, maxBytes = 100, 4 * megabyte
 		memory, _ := memory(t, documents(keys, 1, megabyte/2)...)
-		store, w := &distant{MemStore: memory}, &world{T: t}
+		store, w := &distant{Store: memory}, &world{T: t}
 		relay, stop := w.run(store, publisherFunc(refuseForADay),
 			outbox.Config{MaxInFlightBytes: maxBytes, Logger: silent()})
 		time.Sleep(time.Minute)
@@ -208,7 +215,7 @@ func TestPayloadsOfHeldKeysAreNotReadAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				memory, _ := memory(t, documents(10, 2, size)...)
-				store, w := &distant{MemStore: memory}, &world{T: t}
+				store, w := &distant{Store: memory}, &world{T: t}
 				relay, stop := w.run(store, publisherFunc(refuseForADay),
 					outbox.Config{Logger: silent()})
 				defer stop()
@@ -226,7 +233,7 @@ func TestPayloadsOfHeldKeysAreNotReadAgain(t *testing.T) {
 func TestLargeEventsCrossASlowLinkFromTheDatabase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memory, ids := memory(t, documents(10, 2, megabyte)...)
-		store, w := &distant{MemStore: memory}, &world{T: t}
+		store, w := &distant{Store: memory}, &world{T: t}
 		store.rate = 50_000 // two payloads take longer than the lease
 		recording := &outboxtest.RecordingPublisher{}
 		_, stop := w.run(store, recording, outbox.Config{Logger: silent()})
@@ -269,14 +276,16 @@ func TestABacklogIsNotSentAgainAndAgainOnASlowLinkToTheBroker(t *testing.T) {
 
 // erasing is a store in which the first payload that the relay loads has just been emptied.
 type erasing struct {
-	*outboxtest.MemStore
+	*memstore.Store
 	hasErased atomic.Bool
 }
 
+func (s *erasing) Parts() storage.Parts { return storetest.Replace(s.Store, s) }
+
 func (s *erasing) ReadPayloads(
-	ctx context.Context, p storage.ReadPayloadsParams,
-) (storage.ReadPayloadsResult, error) {
-	r, err := s.MemStore.ReadPayloads(ctx, p)
+	ctx context.Context, p eventstore.ReadPayloadsParams,
+) (eventstore.ReadPayloadsResult, error) {
+	r, err := s.Store.ReadPayloads(ctx, p)
 	if !s.hasErased.Swap(true) {
 		r.Payloads[p.At[0]] = []byte{}
 	}
@@ -287,7 +296,7 @@ func TestAnEventIsReadAgainIfItsPayloadHasChangedSinceItsRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memory, _ := memory(t, documents(1, 1, 8*megabyte)...)
 		recording, w := &outboxtest.RecordingPublisher{}, &world{T: t}
-		_, stop := w.run(&erasing{MemStore: memory}, recording,
+		_, stop := w.run(&erasing{Store: memory}, recording,
 			outbox.Config{MaxAttempts: 1, Logger: silent()})
 		time.Sleep(time.Minute)
 		stop()

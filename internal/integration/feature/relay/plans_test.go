@@ -7,9 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // TestAReadTouchesNothingButWhatItReturns checks the plans of a planner with correct statistics,
@@ -35,8 +36,8 @@ func TestAReadTouchesNothingButWhatItReturns(t *testing.T) {
 				t.Errorf("a read of 20 events of each of 16 shards touches %d pages, want %d at "+
 					"most", cost, most)
 			}
-			empty := storage.ReadParams{
-				Shards: []storage.ShardRead{{Shard: 99, Limit: 1000}}, MaxBytes: 1 << 20,
+			empty := eventstore.ReadParams{
+				Shards: []eventstore.ShardRead{{Shard: 99, Limit: 1000}}, MaxBytes: 1 << 20,
 			}
 			if cost, most := w.readCost(empty), 10; cost > most {
 				t.Errorf("a read of an empty shard touches %d pages, want %d at most", cost, most)
@@ -59,16 +60,16 @@ func (w *world) vacuum(statement string) {
 
 // everyShard returns the parameters of a read of up to limit events of every shard, from its
 // beginning.
-func everyShard(limit, maxBytes int) storage.ReadParams {
-	p := storage.ReadParams{MaxBytes: maxBytes}
+func everyShard(limit, maxBytes int) eventstore.ReadParams {
+	p := eventstore.ReadParams{MaxBytes: maxBytes}
 	for shard := range int32(shards) {
-		p.Shards = append(p.Shards, storage.ShardRead{Shard: shard, Limit: limit})
+		p.Shards = append(p.Shards, eventstore.ShardRead{Shard: shard, Limit: limit})
 	}
 	return p
 }
 
 // readCost returns how many pages the server touches for a read with the store's settings.
-func (w *world) readCost(p storage.ReadParams) int {
+func (w *world) readCost(p eventstore.ReadParams) int {
 	w.Helper()
 	var shards, limits []int32
 	var afters []int64
@@ -76,8 +77,8 @@ func (w *world) readCost(p storage.ReadParams) int {
 		shards, afters = append(shards, r.Shard), append(afters, r.After)
 		limits = append(limits, int32(r.Limit))
 	}
-	// The parameters in the order of outboxdb.ReadShards.
-	return w.pages(outboxdb.PlanRead, w.statements().ReadShards, int64(p.MaxBytes), shards, afters,
+	// The parameters in the order of queries.ReadShards.
+	return w.pages(queries.PlanRead, w.statements().ReadShards, int64(p.MaxBytes), shards, afters,
 		limits, p.Known)
 }
 
@@ -114,11 +115,11 @@ func TestPageOfAListReadsNoOtherRowsWithoutStatistics(t *testing.T) {
 	var first time.Time
 	far := time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 
-	// The parameters are in the order of outboxdb.FindEvents and outboxdb.ListDeadMessages.
+	// The parameters are in the order of queries.FindEvents and queries.ListDeadMessages.
 	for list, pages := range map[string]int{
-		"events": w.pages(outboxdb.PlanPage, w.statements().FindEventsWithoutRetention, 1000,
+		"events": w.pages(queries.PlanPage, w.statements().FindEventsWithoutRetention, 1000,
 			"pending", nil, first, 5000, first, far, "", "", "", 0, "", "", "", 50),
-		"messages": w.pages(outboxdb.PlanPage, w.statements().ListDeadMessages, 1000,
+		"messages": w.pages(queries.PlanPage, w.statements().ListDeadMessages, 1000,
 			5000, "", nil, "", 0, "", "", "", first, far, "", "", 0, 50),
 	} {
 		if pages > 100 {
@@ -145,7 +146,7 @@ func TestDeadLettersAreFoundAmongMany(t *testing.T) {
 	far := time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 	for _, believe := range []string{`SELECT 1`, `ANALYZE outbox_dead`} {
 		w.exec(believe)
-		for name, f := range map[string]outboxdb.FindEventsParams{
+		for name, f := range map[string]query.FindEventsParams{
 			"the first":       {},
 			"a later page":    {AfterAt: last.DiedAt, AfterSeq: last.Seq},
 			"a seldom type":   {Type: "seldom.died"},
@@ -153,8 +154,8 @@ func TestDeadLettersAreFoundAmongMany(t *testing.T) {
 			"a key of a type": {Key: "key 250", Type: "seldom.died"},
 			"an id":           {Ids: []string{last.ID.String()}},
 		} {
-			// The parameters in the order of outboxdb.FindEvents.
-			pages := w.pages(outboxdb.PlanWrite, find, 1000, "dead", f.Ids,
+			// The parameters in the order of queries.FindEvents.
+			pages := w.pages(queries.PlanWrite, find, 1000, "dead", f.Ids,
 				f.AfterAt, f.AfterSeq, time.Time{}, far, "", "", f.Type, 0, "", f.Key, "", 10)
 			if pages > 50 {
 				t.Errorf("%s: 10 of 20000 dead letters touch %d pages, want 50 at most",

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -16,7 +17,7 @@ import (
 
 func TestALeaseThatOnePublishOutlastsIsRefused(t *testing.T) {
 	t.Parallel()
-	_, err := outbox.NewRelay(outboxtest.NewMemStore(1), &outboxtest.RecordingPublisher{},
+	_, err := outbox.NewRelay(memstore.New(1), &outboxtest.RecordingPublisher{},
 		outbox.Config{Lease: time.Second, PublishTimeout: time.Second})
 	if err == nil {
 		t.Error("a publish may take as long as the lease")

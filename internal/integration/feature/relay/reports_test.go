@@ -15,8 +15,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -24,10 +27,12 @@ import (
 
 // failing is a store some of whose methods fail for a while.
 type failing struct {
-	*outboxtest.MemStore
+	*memstore.Store
 	mu   sync.Mutex
 	with map[string]error // what each method returns
 }
+
+func (s *failing) Parts() storage.Parts { return storetest.Replace(s.Store, s) }
 
 // set makes a method fail from now on, or work again if err is nil.
 func (s *failing) set(method string, err error) {
@@ -45,65 +50,75 @@ func (s *failing) err(method string) error {
 	return s.with[method]
 }
 
-func (s *failing) Join(ctx context.Context, p storage.JoinParams) (storage.JoinResult, error) {
+func (s *failing) Join(
+	ctx context.Context, p eventstore.JoinParams,
+) (eventstore.JoinResult, error) {
 	if err := s.err("Join"); err != nil {
-		return storage.JoinResult{}, err
+		return eventstore.JoinResult{}, err
 	}
-	return s.MemStore.Join(ctx, p)
+	return s.Store.Join(ctx, p)
 }
 
-func (s *failing) Renew(ctx context.Context, p storage.RenewParams) (storage.RenewResult, error) {
+func (s *failing) Renew(
+	ctx context.Context, p eventstore.RenewParams,
+) (eventstore.RenewResult, error) {
 	if err := s.err("Renew"); err != nil {
-		return storage.RenewResult{}, err
+		return eventstore.RenewResult{}, err
 	}
-	return s.MemStore.Renew(ctx, p)
+	return s.Store.Renew(ctx, p)
 }
 
-func (s *failing) Leave(ctx context.Context, p storage.LeaveParams) (storage.LeaveResult, error) {
+func (s *failing) Leave(
+	ctx context.Context, p eventstore.LeaveParams,
+) (eventstore.LeaveResult, error) {
 	if err := s.err("Leave"); err != nil {
-		return storage.LeaveResult{}, err
+		return eventstore.LeaveResult{}, err
 	}
-	return s.MemStore.Leave(ctx, p)
+	return s.Store.Leave(ctx, p)
 }
 
-func (s *failing) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
+func (s *failing) Read(
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
 	if err := s.err("Read"); err != nil {
-		return storage.ReadResult{}, err
+		return eventstore.ReadResult{}, err
 	}
-	return s.MemStore.Read(ctx, p)
+	return s.Store.Read(ctx, p)
 }
 
 func (s *failing) Settle(
-	ctx context.Context, p storage.SettleParams,
-) (storage.SettleResult, error) {
+	ctx context.Context, p eventstore.SettleParams,
+) (eventstore.SettleResult, error) {
 	if err := s.err("Settle"); err != nil {
-		return storage.SettleResult{}, err
+		return eventstore.SettleResult{}, err
 	}
-	return s.MemStore.Settle(ctx, p)
+	return s.Store.Settle(ctx, p)
 }
 
 func (s *failing) Maintain(
-	context.Context, storage.MaintainParams,
-) (storage.MaintainResult, error) {
-	return storage.MaintainResult{}, s.err("Maintain")
+	context.Context, eventstore.MaintainParams,
+) (eventstore.MaintainResult, error) {
+	return eventstore.MaintainResult{}, s.err("Maintain")
 }
 
-// Listen implements storage.Store. It reports once a second that it listens.
+// Listen implements eventstore.Relay. It reports once a second that it listens.
 func (s *failing) Listen(
-	ctx context.Context, p storage.ListenParams,
-) (storage.ListenResult, error) {
+	ctx context.Context, p eventstore.ListenParams,
+) (eventstore.ListenResult, error) {
 	for {
 		if err := errors.Join(s.err("Listen"), ctx.Err()); err != nil {
-			return storage.ListenResult{}, err
+			return eventstore.ListenResult{}, err
 		}
 		p.Ready()
 		time.Sleep(time.Second)
 	}
 }
 
-// Notify implements storage.Store.
-func (s *failing) Notify(context.Context, storage.NotifyParams) (storage.NotifyResult, error) {
-	return storage.NotifyResult{}, s.err("Notify")
+// Notify implements eventstore.Relay.
+func (s *failing) Notify(
+	context.Context, eventstore.NotifyParams,
+) (eventstore.NotifyResult, error) {
+	return eventstore.NotifyResult{}, s.err("Notify")
 }
 
 // logbook collects log records.
@@ -138,7 +153,7 @@ func TestAnOutageIsTwoLinesInTheLog(t *testing.T) {
 		t.Run(method, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				memory, _ := memory(t)
-				store := &failing{MemStore: memory}
+				store := &failing{Store: memory}
 				w := &world{T: t}
 				var log logbook
 				_, stop := w.run(store, &outboxtest.RecordingPublisher{},
@@ -166,7 +181,7 @@ func TestAnOutageIsTwoLinesInTheLog(t *testing.T) {
 }
 
 // enqueueInMemory commits one event a second until d has passed.
-func (w *world) enqueueInMemory(store *outboxtest.MemStore, d time.Duration) {
+func (w *world) enqueueInMemory(store *memstore.Store, d time.Duration) {
 	w.Helper()
 	for n := range int(d / time.Second) {
 		tx := store.Begin()
@@ -182,7 +197,7 @@ func (w *world) enqueueInMemory(store *outboxtest.MemStore, d time.Duration) {
 func TestARelayThatCannotJoinSaysSoOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memory, ids := memory(t, things(5, 5)...)
-		store := &failing{MemStore: memory}
+		store := &failing{Store: memory}
 		for _, method := range []string{"Join", "Renew", "Leave", "Read"} {
 			store.set(method, errors.New("connection refused"))
 		}
@@ -206,7 +221,7 @@ func TestARelayThatCannotJoinSaysSoOnce(t *testing.T) {
 func TestRunReturnsWhatNoRetryMends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memory, _ := memory(t)
-		store := &failing{MemStore: memory}
+		store := &failing{Store: memory}
 		store.set("Join", fmt.Errorf("%w: the tables are another service's", outbox.ErrUnusable))
 		var log logbook
 		relay, err := outbox.NewRelay(store, &outboxtest.RecordingPublisher{},
@@ -238,7 +253,7 @@ func TestRunReturnsWhatWentWrongWhileDraining(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				memory, _ := memory(t, things(3, 1)...)
-				store := &failing{MemStore: memory}
+				store := &failing{Store: memory}
 				store.set("Leave", test.leave)
 				var started atomic.Int64
 				var log logbook

@@ -11,11 +11,14 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -86,15 +89,16 @@ func (w *world) roundTrip() {
 	w.equal("events with the key", same, 2)
 	w.maintain(w.store)
 	w.equal("backlog", w.countBacklog(w.store), storage.CountBacklogResult{})
-	for _, want := range []inboxstore.Claim{inboxstore.ClaimFresh, inboxstore.ClaimDuplicate} {
+	for _, want := range []consumerstore.Claim{consumerstore.ClaimFresh,
+		consumerstore.ClaimDuplicate} {
 		_, err := w.store.InTx(w.Context(),
 			inboxstore.InTxParams[pgx.Tx]{Run: func(tx pgx.Tx) error {
-				r, err := w.store.Claim(w.Context(), tx,
-					inboxstore.ClaimParams{Consumer: "witness", Event: ids[0]})
+				r, err := parts.Of(w.store).Inbox.Claim(w.Context(), tx,
+					consumerstore.ClaimParams{Consumer: "witness", Event: ids[0]})
 				w.must(err)
 				w.equal("claim", r.Claim, want)
-				_, err = w.store.Redispatch(w.Context(), tx,
-					inboxstore.RedispatchParams{Causation: ids[0]})
+				_, err = parts.Of(w.store).Inbox.Redispatch(w.Context(), tx,
+					consumerstore.RedispatchParams{Causation: ids[0]})
 				return err
 			}})
 		w.must(err)

@@ -9,8 +9,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -90,8 +92,8 @@ func TestListeningEndsInTime(t *testing.T) {
 	way.Silence()
 	ended := make(chan error, 1)
 	go func() {
-		nothing := storage.ListenParams{Ready: func() {}, Ring: func() {}}
-		_, err := events.NewStore(pool).Listen(t.Context(), nothing)
+		nothing := eventstore.ListenParams{Ready: func() {}, Ring: func() {}}
+		_, err := parts.Of(events.NewStore(pool)).Listen(t.Context(), nothing)
 		ended <- err
 	}()
 	if eventually.Receive(t, "Listen to return", ended) == nil {

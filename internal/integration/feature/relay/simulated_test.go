@@ -13,8 +13,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -24,9 +27,9 @@ import (
 const shards = 16
 
 // memory returns a store in memory with the events committed, and their ids.
-func memory(t *testing.T, list ...outbox.Event) (*outboxtest.MemStore, []outbox.ID) {
+func memory(t *testing.T, list ...outbox.Event) (*memstore.Store, []outbox.ID) {
 	t.Helper()
-	store := outboxtest.NewMemStore(shards)
+	store := memstore.New(shards)
 	tx := store.Begin()
 	ids, err := tx.Enqueue(t.Context(), list)
 	if err := errors.Join(err, tx.Commit()); err != nil {
@@ -48,7 +51,7 @@ func things(keys, n int) (list []outbox.Event) {
 func TestABrokerThatIsDownFor20MinutesCostsNoAttempts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memory, ids := memory(t, things(20, 25)...)
-		store := &counting{Store: memory}
+		store := &counting{Store: storetest.Of(memory)}
 		w := &world{T: t}
 		var tries atomic.Int64
 		var up atomic.Bool
@@ -110,10 +113,12 @@ func TestTheLeaseIsRenewedWhileABatchTakesLonger(t *testing.T) {
 // hiding is a store that hides one event from the relay from some time on, as if an operator had
 // deleted its row.
 type hiding struct {
-	*outboxtest.MemStore
+	*memstore.Store
 	mu   sync.Mutex
 	gone outbox.ID
 }
+
+func (s *hiding) Parts() storage.Parts { return storetest.Replace(s.Store, s) }
 
 func (s *hiding) hide(id outbox.ID) {
 	s.mu.Lock()
@@ -121,41 +126,41 @@ func (s *hiding) hide(id outbox.ID) {
 	s.gone = id
 }
 
-func (s *hiding) without(items []storage.Item) []storage.Item {
+func (s *hiding) without(items []eventstore.Item) []eventstore.Item {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.DeleteFunc(items, func(i storage.Item) bool { return i.ID == s.gone })
+	return slices.DeleteFunc(items, func(i eventstore.Item) bool { return i.ID == s.gone })
 }
 
-func (s *hiding) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
-	r, err := s.MemStore.Read(ctx, p)
-	return storage.ReadResult{Items: s.without(r.Items)}, err
+func (s *hiding) Read(ctx context.Context, p eventstore.ReadParams) (eventstore.ReadResult, error) {
+	r, err := s.Store.Read(ctx, p)
+	return eventstore.ReadResult{Items: s.without(r.Items)}, err
 }
 
 func (s *hiding) ReadDue(
-	ctx context.Context, p storage.ReadDueParams,
-) (storage.ReadDueResult, error) {
-	r, err := s.MemStore.ReadDue(ctx, p)
-	return storage.ReadDueResult{Items: s.without(r.Items)}, err
+	ctx context.Context, p eventstore.ReadDueParams,
+) (eventstore.ReadDueResult, error) {
+	r, err := s.Store.ReadDue(ctx, p)
+	return eventstore.ReadDueResult{Items: s.without(r.Items)}, err
 }
 
 // ReadKeys is called for one key here. It reads one event more than asked for, and returns no more
 // than asked for.
 func (s *hiding) ReadKeys(
-	ctx context.Context, p storage.ReadKeysParams,
-) (storage.ReadKeysResult, error) {
+	ctx context.Context, p eventstore.ReadKeysParams,
+) (eventstore.ReadKeysResult, error) {
 	limit := p.Keys[0].Limit
 	p.Keys = slices.Clone(p.Keys)
 	p.Keys[0].Limit++
-	r, err := s.MemStore.ReadKeys(ctx, p)
+	r, err := s.Store.ReadKeys(ctx, p)
 	items := s.without(r.Items)
-	return storage.ReadKeysResult{Items: items[:min(len(items), limit)]}, err
+	return eventstore.ReadKeysResult{Items: items[:min(len(items), limit)]}, err
 }
 
 func TestAFailedEventThatIsDeletedByHandHoldsItsKeyNoLonger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memory, ids := memory(t, things(1, 3)...)
-		store := &hiding{MemStore: memory}
+		store := &hiding{Store: memory}
 		w := &world{T: t}
 		recording := &outboxtest.RecordingPublisher{}
 		relay, _ := w.run(store, &outboxtest.FaultyPublisher{Next: recording,

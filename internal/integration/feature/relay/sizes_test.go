@@ -13,19 +13,24 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
 // modest is a store whose reads fail if they ask for more than a few events at once, as they do
 // with a short statement_timeout or over a slow line.
 type modest struct {
-	*outboxtest.MemStore
+	*memstore.Store
 	most    int
 	refused atomic.Int64
 }
+
+func (s *modest) Parts() storage.Parts { return storetest.Replace(s.Store, s) }
 
 func (s *modest) check(asked int) error {
 	if asked > s.most {
@@ -35,40 +40,40 @@ func (s *modest) check(asked int) error {
 	return nil
 }
 
-func asked(reads []storage.ShardRead) (n int) {
+func asked(reads []eventstore.ShardRead) (n int) {
 	for _, r := range reads {
 		n += r.Limit
 	}
 	return n
 }
 
-func (s *modest) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
+func (s *modest) Read(ctx context.Context, p eventstore.ReadParams) (eventstore.ReadResult, error) {
 	if err := s.check(asked(p.Shards)); err != nil {
-		return storage.ReadResult{}, err
+		return eventstore.ReadResult{}, err
 	}
-	return s.MemStore.Read(ctx, p)
+	return s.Store.Read(ctx, p)
 }
 
 func (s *modest) ReadDue(
-	ctx context.Context, p storage.ReadDueParams,
-) (storage.ReadDueResult, error) {
+	ctx context.Context, p eventstore.ReadDueParams,
+) (eventstore.ReadDueResult, error) {
 	if err := s.check(asked(p.Shards)); err != nil {
-		return storage.ReadDueResult{}, err
+		return eventstore.ReadDueResult{}, err
 	}
-	return s.MemStore.ReadDue(ctx, p)
+	return s.Store.ReadDue(ctx, p)
 }
 
 func (s *modest) ReadKeys(
-	ctx context.Context, p storage.ReadKeysParams,
-) (storage.ReadKeysResult, error) {
+	ctx context.Context, p eventstore.ReadKeysParams,
+) (eventstore.ReadKeysResult, error) {
 	n := 0
 	for _, k := range p.Keys {
 		n += k.Limit
 	}
 	if err := s.check(n); err != nil {
-		return storage.ReadKeysResult{}, err
+		return eventstore.ReadKeysResult{}, err
 	}
-	return s.MemStore.ReadKeys(ctx, p)
+	return s.Store.ReadKeys(ctx, p)
 }
 
 // TestReadsThatFailForTheirSizeAreMadeSmaller has reads fail that ask for more than 3 events of 16
@@ -77,7 +82,7 @@ func (s *modest) ReadKeys(
 func TestReadsThatFailForTheirSizeAreMadeSmaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memory, ids := memory(t, things(60, 10)...)
-		store := &modest{MemStore: memory, most: 3}
+		store := &modest{Store: memory, most: 3}
 		w := &world{T: t}
 		recording := &outboxtest.RecordingPublisher{}
 		var refused sync.Map
@@ -164,7 +169,7 @@ func TestARelayEndsThoughAnEventCanNeverBeSettled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memory, _ := memory(t, things(5, 1)...)
 		w := &world{T: t}
-		store := &failing{MemStore: memory}
+		store := &failing{Store: memory}
 		store.set("Settle", errors.New("no"))
 		relay, err := outbox.NewRelay(store, &outboxtest.RecordingPublisher{}, quick())
 		w.must(err)

@@ -10,23 +10,29 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
 // polled records where a relay's polls start.
 type polled struct {
-	*events.Store
-	read  atomic.Pointer[storage.ReadParams] // the last one with a status
-	moved atomic.Pointer[storage.EnqueueDueParams]
+	*storetest.Store
+	read  atomic.Pointer[eventstore.ReadParams] // the last one with a status
+	moved atomic.Pointer[eventstore.EnqueueDueParams]
 }
 
-func (s *polled) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
+func (s *polled) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (s *polled) Read(ctx context.Context, p eventstore.ReadParams) (eventstore.ReadResult, error) {
 	if p.Status != nil {
 		s.read.Store(&p)
 	}
@@ -34,8 +40,8 @@ func (s *polled) Read(ctx context.Context, p storage.ReadParams) (storage.ReadRe
 }
 
 func (s *polled) EnqueueDue(
-	ctx context.Context, p storage.EnqueueDueParams,
-) (storage.EnqueueDueResult, error) {
+	ctx context.Context, p eventstore.EnqueueDueParams,
+) (eventstore.EnqueueDueResult, error) {
 	s.moved.Store(&p)
 	return s.Store.EnqueueDue(ctx, p)
 }
@@ -61,7 +67,7 @@ func TestRelayStartsItsPollsAfterFinishedWork(t *testing.T) {
 	w.backlog(100, 10)
 	last := query[int64](w, `SELECT max(seq) FROM outbox`)
 	w.exec(`DELETE FROM outbox`)
-	s, p := &polled{Store: w.store}, new(outboxtest.RecordingPublisher)
+	s, p := &polled{Store: storetest.Of(w.store)}, new(outboxtest.RecordingPublisher)
 	w.run(s, p, quick())
 	s.awaitPositions(w)
 	eventually.True(w, "shards without events are read from the watermark", func() bool {
@@ -81,7 +87,7 @@ func TestRelayStartsItsPollsAfterFinishedWork(t *testing.T) {
 func TestPollsIgnoreEventsBeforeTheirPositionUntilTheNextSearch(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	s, p := &polled{Store: w.store}, new(outboxtest.RecordingPublisher)
+	s, p := &polled{Store: storetest.Of(w.store)}, new(outboxtest.RecordingPublisher)
 	_, stop := w.run(s, p, quick())
 	s.awaitPositions(w)
 	stop()
@@ -95,12 +101,13 @@ func TestPollsIgnoreEventsBeforeTheirPositionUntilTheNextSearch(t *testing.T) {
 
 	poll := *s.read.Load()
 	isDue := func() [2]bool {
-		r, err := w.store.Read(t.Context(), poll)
+		r, err := parts.Of(w.store).Read(t.Context(), poll)
 		w.must(err)
 		return [2]bool{r.Status.RetryDue, r.Status.DelayedDue}
 	}
 	w.equal("due after the old positions", isDue(), [2]bool{false, false})
-	oldest, err := w.store.FindOldestDue(t.Context(), storage.FindOldestDueParams{})
+	oldest, err := parts.Of(w.store).DueFinder.FindOldestDue(t.Context(),
+		eventstore.FindOldestDueParams{})
 	w.must(err)
 	poll.Status.RetriesSince, poll.Status.DelayedSince = oldest.Retry, oldest.Delayed
 	w.equal("due after the new positions", isDue(), [2]bool{true, true})
@@ -123,15 +130,16 @@ func TestPositionOfPollsWaitsForAnOpenTransaction(t *testing.T) {
 		func() bool { return query[bool](w, `SELECT now() > $1`, due) })
 	var latest time.Time
 	for _, relay := range []*events.Store{w.store, events.NewStore(otherRole)} {
-		oldest, err := relay.FindOldestDue(t.Context(), storage.FindOldestDueParams{})
+		oldest, err := parts.Of(relay).DueFinder.FindOldestDue(t.Context(),
+			eventstore.FindOldestDueParams{})
 		w.must(err)
 		if oldest.Delayed.After(latest) {
 			latest = oldest.Delayed
 		}
 	}
 	w.must(tx.Commit(t.Context()))
-	moved, err := w.store.EnqueueDue(t.Context(),
-		storage.EnqueueDueParams{Limit: 10, Since: latest})
+	moved, err := parts.Of(w.store).EnqueueDue(t.Context(),
+		eventstore.EnqueueDueParams{Limit: 10, Since: latest})
 	w.must(err)
 	w.equal("moved events", moved.Enqueued, 1)
 }
@@ -140,7 +148,7 @@ func TestPositionOfPollsWaitsForAnOpenTransaction(t *testing.T) {
 type searchExplainer struct{ *explainer }
 
 func (e searchExplainer) Query(_ context.Context, sql string, args ...any) (pgx.Rows, error) {
-	e.explain(outboxdb.PlanWrite, sql, args)
+	e.explain(queries.PlanWrite, sql, args)
 	return nil, pgx.ErrNoRows
 }
 
@@ -151,8 +159,8 @@ func TestCountOfWaitingMessagesReadsNoParkedOnes(t *testing.T) {
 	w.vacuum(`VACUUM (ANALYZE, INDEX_CLEANUP ON) inbox_dead`)
 	pages := func(state inboxstore.State) int {
 		e := &explainer{world: w, query: "CountDeadMessages", mode: "force_custom_plan"}
-		db := outboxdb.New(searchExplainer{e}, w.statements())
-		_, _ = db.CountDeadMessages(t.Context(), outboxdb.CountDeadMessagesParams{
+		db := queries.New(searchExplainer{e}, w.statements())
+		_, _ = db.CountDeadMessages(t.Context(), query.CountDeadMessagesParams{
 			Consumer: "witness", MessageState: int32(state), Before: time.Now(), Most: 10_000,
 		})
 		return e.pages

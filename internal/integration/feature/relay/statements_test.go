@@ -13,8 +13,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -176,7 +178,7 @@ func TestWakeUpsReachTheOwnerOfEachShard(t *testing.T) {
 	var rings atomic.Int64 // of a listener of an earlier release
 	go func() {
 		for t.Context().Err() == nil {
-			_, _ = w.store.Listen(t.Context(), storage.ListenParams{
+			_, _ = parts.Of(w.store).Listen(t.Context(), eventstore.ListenParams{
 				Ready: func() { ready.Store(true) }, Ring: func() { rings.Add(1) },
 			})
 		}

@@ -19,7 +19,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 	owndb "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events/outboxdb"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
 	"github.com/outboxgen/outboxgen/internal/testutil/storequeries"
 )
 

@@ -14,12 +14,15 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -55,8 +58,8 @@ func TestAnotherServicesTablesAreRefused(t *testing.T) {
 	w.equal("shards that were added", query[int](w, `SELECT count(*) FROM outbox_shard`), 0)
 
 	_, err = w.store.InTx(t.Context(), inboxstore.InTxParams[pgx.Tx]{Run: func(tx pgx.Tx) error {
-		_, err := w.store.Claim(t.Context(), tx,
-			inboxstore.ClaimParams{Consumer: "witness", Event: outbox.ID{1}})
+		_, err := parts.Of(w.store).Inbox.Claim(t.Context(), tx,
+			consumerstore.ClaimParams{Consumer: "witness", Event: outbox.ID{1}})
 		w.wants(err, "inbox", `"shop/orders"`, `"outboxgen/conformance"`)
 		return nil
 	}})

@@ -10,7 +10,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 )
 
@@ -37,7 +39,7 @@ func TestAReadThatTheServerEndsLeavesThePoolToOthers(t *testing.T) {
 		group.Go(func() {
 			for range 20 {
 				reads.Add(1)
-				_, err := store.Read(t.Context(), everyShard(2000, 64<<20))
+				_, err := parts.Of(store).Read(t.Context(), everyShard(2000, 64<<20))
 				if cancelled(err) {
 					ended.Add(1)
 				} else if err != nil {
@@ -54,7 +56,7 @@ func TestAReadThatTheServerEndsLeavesThePoolToOthers(t *testing.T) {
 		t.Errorf("of %d reads %d were cancelled, want most of them", reads.Load(), ended.Load())
 	}
 	eventually.True(w, "the pool can be used", func() bool {
-		r, err := store.Read(t.Context(), everyShard(1, 1<<20))
+		r, err := parts.Of(store).Read(t.Context(), everyShard(1, 1<<20))
 		return err == nil && len(r.Items) == 16
 	})
 }

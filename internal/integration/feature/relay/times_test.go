@@ -13,11 +13,14 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -41,13 +44,13 @@ func TestTimesAreRightInZonesWithDaylightSaving(t *testing.T) {
 				d := time.Duration(days)*24*time.Hour + time.Hour
 				w.join(w.store, d)
 				w.lasts("the lease", `SELECT max(expires_at) FROM outbox_relay`, d)
-				w.equal("retried", w.settle(storage.SettleParams{
+				w.equal("retried", w.settle(eventstore.SettleParams{
 					Relay: relay, Owned: owned,
-					Retries: []storage.Retry{{Position: at, Attempts: 1, Delay: d}},
+					Retries: []eventstore.Retry{{Position: at, Attempts: 1, Delay: d}},
 				}), 1)
 				w.lasts("the retry", `SELECT available_at FROM outbox`, d)
 			}
-			r, err := w.store.Read(t.Context(), everyShard(1, 1<<20))
+			r, err := parts.Of(w.store).Read(t.Context(), everyShard(1, 1<<20))
 			w.must(err)
 			if age := time.Since(r.Items[0].CreatedAt); age < -tolerance || age > tolerance {
 				t.Errorf("an event of just now is %v old", age)

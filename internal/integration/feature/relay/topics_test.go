@@ -14,6 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -42,7 +44,7 @@ func abouts(n int, topics ...string) (list []outbox.Event) {
 	return list
 }
 
-func commit(t *testing.T, store *outboxtest.MemStore, list ...outbox.Event) {
+func commit(t *testing.T, store *memstore.Store, list ...outbox.Event) {
 	t.Helper()
 	tx := store.Begin()
 	_, err := tx.Enqueue(t.Context(), list)
@@ -137,20 +139,20 @@ func (b *broker) Publish(ctx context.Context, m *outbox.Message) error {
 
 // simulate runs a relay with the default settings on a simulated clock.
 func simulate(
-	t *testing.T, p outbox.Publisher, test func(*world, *outboxtest.MemStore, *outbox.Relay),
+	t *testing.T, p outbox.Publisher, test func(*world, *memstore.Store, *outbox.Relay),
 ) {
 	t.Helper()
 	simulateWith(t, outbox.Config{Logger: silent()}, p, test)
 }
 
 func simulateWith(
-	t *testing.T, c outbox.Config, p outbox.Publisher, test func(*world, *outboxtest.MemStore,
+	t *testing.T, c outbox.Config, p outbox.Publisher, test func(*world, *memstore.Store,
 		*outbox.Relay),
 ) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		store := outboxtest.NewMemStore(shards)
-		w := &world{T: t, reads: &counting{Store: store}}
+		store := memstore.New(shards)
+		w := &world{T: t, reads: &counting{Store: storetest.Of(store)}}
 		relay, stop := w.run(w.reads, p, c)
 		test(w, store, relay)
 		stop()
@@ -165,7 +167,7 @@ func TestOpenIsTrueAsLongAsATopicCannotBeReached(t *testing.T) {
 		simulate(t, publisherFunc(func(context.Context, *outbox.Message) error {
 			tries.Add(1)
 			return outbox.Unreachable(errors.New("no stream"))
-		}), func(w *world, store *outboxtest.MemStore, relay *outbox.Relay) {
+		}), func(w *world, store *memstore.Store, relay *outbox.Relay) {
 			commit(w.T, store, things(pending, 1)...)
 			time.Sleep(5 * time.Second)
 			before := tries.Load()
@@ -190,7 +192,7 @@ func TestOpenIsFalseOnceNothingIsPendingThatCouldBeTried(t *testing.T) {
 	var log records
 	synctest.Test(t, func(t *testing.T) {
 		memory, ids := memory(t, things(1, 1)...)
-		w, store := &world{T: t}, &hiding{MemStore: memory}
+		w, store := &world{T: t}, &hiding{Store: memory}
 		relay, stop := w.run(store, publisherFunc(func(context.Context, *outbox.Message) error {
 			return outbox.Unreachable(errors.New("no stream"))
 		}), outbox.Config{Logger: log.logger()})
@@ -224,7 +226,7 @@ func TestATopicThatDoesNotAnswerDelaysNoOther(t *testing.T) {
 				if inBatches { // with fewer workers
 					p = outboxtest.InBatches(b)
 				}
-				simulate(t, p, func(w *world, store *outboxtest.MemStore, relay *outbox.Relay) {
+				simulate(t, p, func(w *world, store *memstore.Store, relay *outbox.Relay) {
 					for _, topic := range topics {
 						b.set(topic, !later)
 						b.takes[topic] = 5 * time.Millisecond
@@ -269,7 +271,7 @@ func TestATopicThatAnswersMayUseAllWorkers(t *testing.T) {
 	} {
 		b := newBroker()
 		b.takes["slow"] = takes
-		simulate(t, b, func(w *world, store *outboxtest.MemStore, relay *outbox.Relay) {
+		simulate(t, b, func(w *world, store *memstore.Store, relay *outbox.Relay) {
 			const n = 64 * 20
 			commit(w.T, store, abouts(n, "slow")...)
 			time.Sleep(22*takes + 2*time.Second)
@@ -280,7 +282,7 @@ func TestATopicThatAnswersMayUseAllWorkers(t *testing.T) {
 	}
 	b := newBroker()
 	b.set("mute", true)
-	simulate(t, b, func(w *world, store *outboxtest.MemStore, relay *outbox.Relay) {
+	simulate(t, b, func(w *world, store *memstore.Store, relay *outbox.Relay) {
 		commit(w.T, store, abouts(1000, "mute")...)
 		time.Sleep(9 * time.Second) // less than the first timeout
 		w.equal("publishes at once", b.of(b.most, "mute"), 4)
@@ -295,7 +297,7 @@ func TestATopicThatAnswersMayUseAllWorkers(t *testing.T) {
 func TestASlowTopicBesideAFastOne(t *testing.T) {
 	b := newBroker()
 	b.takes["slow"] = 8 * time.Second // of the 10 s that a publish may take
-	simulate(t, b, func(w *world, store *outboxtest.MemStore, relay *outbox.Relay) {
+	simulate(t, b, func(w *world, store *memstore.Store, relay *outbox.Relay) {
 		commit(w.T, store, abouts(500, "slow", "fast")...)
 		time.Sleep(3 * time.Second)
 		w.equal("published of the fast one", b.got("fast"), 500)
@@ -322,7 +324,7 @@ func TestAPublisherThatIgnoresItsContextDelaysNoOtherTopic(t *testing.T) {
 			return ctx.Err()
 		}
 		return b.Publish(ctx, m)
-	}), func(w *world, store *outboxtest.MemStore, relay *outbox.Relay) {
+	}), func(w *world, store *memstore.Store, relay *outbox.Relay) {
 		released = make(chan struct{}) // made within the bubble
 		defer close(released)
 		commit(w.T, store, abouts(2000, "stuck")...)
@@ -345,7 +347,7 @@ func TestAnEventThatGetsNoAnswerAlone(t *testing.T) {
 			return errors.New("i/o") // the error does not say that it is a time-out
 		}
 		return b.Publish(ctx, m)
-	}), func(w *world, store *outboxtest.MemStore, relay *outbox.Relay) {
+	}), func(w *world, store *memstore.Store, relay *outbox.Relay) {
 		commit(w.T, store, outboxtest.Event{Entity: "poison", N: 1})
 		for range 3600 * 3 {
 			commit(w.T, store, outboxtest.Event{Entity: "well", N: 1})
@@ -369,7 +371,7 @@ func TestABreakerIsLoggedOnceWhenItOpensAndOnceWhenItCloses(t *testing.T) {
 			return outbox.Unreachable(errors.New("connection refused"))
 		}
 		return b.Publish(ctx, m)
-	}), func(w *world, store *outboxtest.MemStore, relay *outbox.Relay) {
+	}), func(w *world, store *memstore.Store, relay *outbox.Relay) {
 		commit(w.T, store, abouts(1000, "down", "up")...)
 		time.Sleep(10 * time.Minute)
 		w.equal("lines", fmt.Sprint(log.with("level=WARN"),
@@ -393,7 +395,7 @@ func TestAPublisherThatHasGivenUpForGoodIsLoggedOnce(t *testing.T) {
 			return outbox.Unreachable(fmt.Errorf("closed for good: %w", outbox.ErrPublisherClosed))
 		}
 		return outbox.Unreachable(errors.New("reconnecting"))
-	}), func(w *world, store *outboxtest.MemStore, relay *outbox.Relay) {
+	}), func(w *world, store *memstore.Store, relay *outbox.Relay) {
 		commit(w.T, store, abouts(10, "one", "two")...)
 		time.Sleep(time.Minute)
 		closed.Store(true)

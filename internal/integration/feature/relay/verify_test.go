@@ -8,19 +8,20 @@ import (
 	"testing"
 
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 )
 
 // diagnoses checks that verify names the subject after the damage, and is silent after the fix.
-func (w *world) diagnoses(store storage.Operator, subject, damage, fix string) {
+func (w *world) diagnoses(store eventstore.Operator, subject, damage, fix string) {
 	w.Helper()
 	w.exec(damage)
-	state, err := store.Inspect(w.Context(), storage.InspectParams{Diagnose: true})
+	state, err := store.Inspect(w.Context(), eventstore.InspectParams{Diagnose: true})
 	if got := fmt.Sprint(state.Problems, err); !strings.Contains(got, subject) {
 		w.Errorf("after %s: got %s, want a problem with %s", damage, got, subject)
 	}
 	w.exec(fix)
-	state, err = store.Inspect(w.Context(), storage.InspectParams{Diagnose: true})
+	state, err = store.Inspect(w.Context(), eventstore.InspectParams{Diagnose: true})
 	w.must(err)
 	w.equal("problems after "+fix, state.Problems, "[]")
 }
@@ -38,9 +39,10 @@ func TestVerifyReportsRowLevelSecurityOnEveryTable(t *testing.T) {
 		FROM pg_tables WHERE schemaname = 'messaging'
 			AND tablename !~ '_(default|meta|schema|store_list)$'`) {
 		table := "messaging." + name
-		w.diagnoses(store, name, `ALTER TABLE `+table+` ENABLE ROW LEVEL SECURITY`,
+		w.diagnoses(parts.Of(store), name, `ALTER TABLE `+table+` ENABLE ROW LEVEL SECURITY`,
 			`CREATE POLICY open ON `+table+` TO `+role+` USING (true)`)
-		w.diagnoses(store, name, `CREATE POLICY shut ON `+table+` AS RESTRICTIVE USING (false)`,
+		w.diagnoses(parts.Of(store), name,
+			`CREATE POLICY shut ON `+table+` AS RESTRICTIVE USING (false)`,
 			`DROP POLICY shut ON `+table)
 	}
 }
@@ -50,7 +52,7 @@ func TestVerifyDoesNotNeedTheListOfStores(t *testing.T) {
 	w, store := retaining(t)
 	w.exec(`DROP TABLE messaging.app_outbox_store_list;
 		DELETE FROM messaging.app_outbox_schema WHERE feature = 'stores'`)
-	w.diagnoses(store, "app_outbox_status",
+	w.diagnoses(parts.Of(store), "app_outbox_status",
 		`ALTER TABLE messaging.app_outbox_sent ENABLE ROW LEVEL SECURITY;
 		GRANT SELECT ON messaging.app_outbox_status TO PUBLIC`,
 		`REVOKE SELECT ON messaging.app_outbox_status FROM PUBLIC`)
@@ -62,11 +64,11 @@ func TestVerifyReportsWaysAroundRowLevelSecurity(t *testing.T) {
 	role := w.role()
 	w.exec(`ALTER TABLE messaging.app_outbox_sent ENABLE ROW LEVEL SECURITY`)
 	for _, name := range []string{"app_outbox_status", "app_outbox_sent_default"} {
-		w.diagnoses(store, name, `GRANT SELECT ON messaging.`+name+` TO `+role,
+		w.diagnoses(parts.Of(store), name, `GRANT SELECT ON messaging.`+name+` TO `+role,
 			`REVOKE SELECT ON messaging.`+name+` FROM `+role)
 	}
 	if query[int](w, `SELECT current_setting('server_version_num')::int`) >= 150000 {
-		w.diagnoses(store, "security_invoker",
+		w.diagnoses(parts.Of(store), "security_invoker",
 			`GRANT SELECT ON messaging.app_outbox_status TO PUBLIC`,
 			`ALTER VIEW messaging.app_outbox_status SET (security_invoker = true)`)
 	}
@@ -78,7 +80,7 @@ func TestVerifyReportsAPublicationOfPartitions(t *testing.T) {
 	for name, tables := range map[string]string{
 		"blue": "ALL TABLES", "green": "TABLE messaging.app_outbox_sent",
 	} {
-		w.diagnoses(store, "publication "+name, `CREATE PUBLICATION `+name+` FOR `+tables,
+		w.diagnoses(parts.Of(store), "publication "+name, `CREATE PUBLICATION `+name+` FOR `+tables,
 			`ALTER PUBLICATION `+name+` SET (publish_via_partition_root = true)`)
 	}
 }
@@ -91,7 +93,7 @@ func TestVerifyReportsASequenceBehindItsRows(t *testing.T) {
 		(due_at, shard, id, type, version, topic, key, payload, content_type)
 		SELECT now(), shard, id, type, version, topic, key, payload, content_type FROM outbox`)
 	for _, name := range []string{"outbox_seq", "outbox_delayed_number_seq"} {
-		w.diagnoses(w.store, name, `SELECT setval('`+name+`', 1, false)`,
+		w.diagnoses(parts.Of(w.store), name, `SELECT setval('`+name+`', 1, false)`,
 			`SELECT setval('`+name+`', 100)`)
 	}
 }

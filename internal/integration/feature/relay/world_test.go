@@ -17,14 +17,17 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -151,14 +154,14 @@ func (w *world) maintain(store storage.Store) {
 }
 
 func (w *world) tryMaintain(store storage.Store) error {
-	_, err := store.Maintain(w.Context(), storage.MaintainParams{})
+	_, err := parts.Of(store).Maintain(w.Context(), eventstore.MaintainParams{})
 	return err
 }
 
 // notify makes the listeners of all processes ring.
 func (w *world) notify() {
 	w.Helper()
-	_, err := w.store.Notify(w.Context(), storage.NotifyParams{})
+	_, err := parts.Of(w.store).Notify(w.Context(), eventstore.NotifyParams{})
 	w.must(err)
 }
 
@@ -166,7 +169,7 @@ func (w *world) notify() {
 func (w *world) countBacklog(store storage.Store) storage.CountBacklogResult {
 	w.Helper()
 	b, err := store.CountBacklog(w.Context(),
-		storage.CountBacklogParams{Limit: storage.BacklogLimit})
+		storage.CountBacklogParams{Limit: eventstore.BacklogLimit})
 	w.must(err)
 	return b
 }
@@ -193,23 +196,24 @@ func (w *world) replay(ids ...storage.ID) int {
 func (w *world) join(store storage.Store, lease time.Duration) storage.ID {
 	w.Helper()
 	relay := uuid.New()
-	_, err := store.Join(w.Context(), storage.JoinParams{Relay: relay, Lease: lease})
+	_, err := parts.Of(store).Join(w.Context(), eventstore.JoinParams{Relay: relay, Lease: lease})
 	w.must(err)
 	return relay
 }
 
 // takeAll takes all shards that are free for a relay.
-func (w *world) takeAll(store storage.Store, relay storage.ID) []storage.Ownership {
+func (w *world) takeAll(store storage.Store, relay storage.ID) []eventstore.Ownership {
 	w.Helper()
-	taken, err := store.Take(w.Context(), storage.TakeParams{Relay: relay, Max: shards})
+	taken, err := parts.Of(store).Take(w.Context(),
+		eventstore.TakeParams{Relay: relay, Max: shards})
 	w.must(err)
 	return taken.Owned
 }
 
 // settle calls Settle, and returns how many events were changed.
-func (w *world) settle(p storage.SettleParams) int {
+func (w *world) settle(p eventstore.SettleParams) int {
 	w.Helper()
-	changed, err := w.store.Settle(w.Context(), p)
+	changed, err := parts.Of(w.store).Settle(w.Context(), p)
 	w.must(err)
 	return changed.Total()
 }

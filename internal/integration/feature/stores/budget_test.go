@@ -15,9 +15,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -186,7 +188,7 @@ func TestOverflowConnectionDoesNotWaitForTheBudget(t *testing.T) {
 		h := w.startHog(w.database(), 8)
 		var store jobstore.DB
 		h.in("a", func(_ context.Context, s service.Store) error {
-			store = s.(jobs.Store).JobStore()
+			store = parts.Of(s.(jobs.Store)).Jobs
 			return nil
 		})
 		for h.take() {

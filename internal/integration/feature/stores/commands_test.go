@@ -14,11 +14,13 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/personal/events"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/personal/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
@@ -48,7 +50,7 @@ func (w *world) program() operate.Config {
 			if db.Schema != "" {
 				script = `SET search_path = "` + db.Schema + `";` + script
 			}
-			if _, err := store.Inspect(ctx, storage.InspectParams{}); err == nil {
+			if _, err := parts.Of(store).Inspect(ctx, eventstore.InspectParams{}); err == nil {
 				return nil
 			} else if w.driver == "mysql" {
 				return mysqlenv.Database{DSN: db.URL}.Run(ctx, script)
@@ -132,7 +134,7 @@ func TestCommandsCoverAllStoresOrTheChosenOnes(t *testing.T) {
 		w.command(0, "migrate --json").has(`^{"store":"a","ok":true}\n{"store":"b","ok":true}$`)
 
 		id := outbox.DerivedID("shop", "invoice", "1")
-		wire := storage.Identity{Name: "b", Scoped: true}.PublishedID(id).String()
+		wire := eventstore.Identity{Name: "b", Scoped: true}.PublishedID(id).String()
 		w.must(w.event(w.Context(), w.outside(b), uuid.New(), outbox.WithID(id)))
 		w.must(w.job(w.Context(), w.outside(a), 1))
 		w.command(0, "status").has(`^a idle 0 - 0 0 0 1 0$`, `^b idle 1 \w+ 0 0 0 0 0$`,

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -96,7 +96,7 @@ func TestConsoleListsTheStoresAndOpensEach(t *testing.T) {
 		w.addBroken("c")
 		id := outbox.DerivedID("shop", "invoice", "1")
 		w.must(w.event(w.Context(), w.outside(all[1]), uuid.New(), outbox.WithID(id)))
-		wire := storage.Identity{Name: "b", Scoped: true}.PublishedID(id).String()
+		wire := eventstore.Identity{Name: "b", Scoped: true}.PublishedID(id).String()
 
 		b := w.console(console.Config{})
 		b.await(200, "/", `href="stores/a/"`, `b</a> <span class="badge">idle`, `bad">down`,

@@ -10,9 +10,11 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
 	"github.com/outboxgen/outboxgen/runtime/service"
@@ -63,7 +65,7 @@ func TestFailingMessagesWaitInTheirOwnStore(t *testing.T) {
 		}
 		eventually.True(w, "b's events", func() bool { return w.count("b event", key) == 2 })
 		eventually.True(w, "two waiting messages", func() bool {
-			found, err := a.(inboxstore.Operator).ListDeadMessages(w.Context(),
+			found, err := a.(consumerstore.Operator).ListDeadMessages(w.Context(),
 				inboxstore.ListDeadMessagesParams{
 					Filter: inboxstore.Filter{State: inboxstore.StateAny},
 					Limit:  9})

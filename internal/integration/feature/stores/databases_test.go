@@ -9,10 +9,12 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/personal/events"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
@@ -131,7 +133,7 @@ func (w *world) retaining(script string) operate.Config {
 		migrate := func(ctx context.Context) error {
 			_, err := pool.Exec(ctx, script)
 			if err == nil {
-				_, err = store.Inspect(ctx, storage.InspectParams{})
+				_, err = parts.Of(store).Inspect(ctx, eventstore.InspectParams{})
 			}
 			return err
 		}

@@ -12,11 +12,13 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
@@ -58,10 +60,10 @@ func withList(all ...stores.Location) func(*service.Config) {
 
 // announcements counts the sets of consumers that a store records.
 func (w *world) announcements(store service.Store) int {
-	rows, err := store.(storage.ProcessStore).ListProcesses(w.Context())
+	rows, err := store.(eventstore.ProcessStore).ListProcesses(w.Context())
 	w.must(err)
 	return len(slices.DeleteFunc(rows,
-		func(p storage.Process) bool { return !strings.HasPrefix(p.Report, `{"roster"`) }))
+		func(p eventstore.Process) bool { return !strings.HasPrefix(p.Report, `{"roster"`) }))
 }
 
 // withMailer adds a consumer.

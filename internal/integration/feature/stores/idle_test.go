@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/service"
@@ -56,9 +56,9 @@ func TestPeekReportsEachKindOfWork(t *testing.T) {
 		l, ctx := w.add("a")[0], w.Context()
 		store := w.outside(l)
 		queues := store.(jobs.Store)
-		expect := func(state string, ahead time.Duration, want storage.PeekResult) {
+		expect := func(state string, ahead time.Duration, want eventstore.PeekResult) {
 			w.Helper()
-			got, err := store.(storage.NamedStore).Peek(ctx, storage.PeekParams{Ahead: ahead})
+			got, err := store.(eventstore.NamedStore).Peek(ctx, eventstore.PeekParams{Ahead: ahead})
 			w.must(err)
 			want.Channel = got.Channel
 			if got != want {
@@ -67,23 +67,23 @@ func TestPeekReportsEachKindOfWork(t *testing.T) {
 		}
 		// A runner records its queue like this.
 		w.execIn(l, "INSERT INTO job_control (name) VALUES ('worker:chores')")
-		expect("empty", 0, storage.PeekResult{})
+		expect("empty", 0, eventstore.PeekResult{})
 
 		id := uuid.New()
 		w.must(w.job(ctx, store, 1, jobs.WithID(id), jobs.After(time.Hour)))
 		w.must(w.event(ctx, store, uuid.New(), outbox.After(time.Hour)))
-		expect("delayed", 0, storage.PeekResult{})
-		expect("due soon", 2*time.Hour, storage.PeekResult{Events: true, Jobs: true})
+		expect("delayed", 0, eventstore.PeekResult{})
+		expect("due soon", 2*time.Hour, eventstore.PeekResult{Events: true, Jobs: true})
 		_, err := jobs.OperatorOf(queues).Cancel(ctx, id)
 		w.must(err)
-		expect("cancelled job", 2*time.Hour, storage.PeekResult{Events: true})
+		expect("cancelled job", 2*time.Hour, eventstore.PeekResult{Events: true})
 
 		w.must(w.job(ctx, store, 2))
 		w.must(jobs.OperatorOf(queues).PauseQueue(ctx, "chores", true))
-		expect("paused queue", 0, storage.PeekResult{})
+		expect("paused queue", 0, eventstore.PeekResult{})
 		w.must(jobs.OperatorOf(queues).PauseQueue(ctx, "chores", false))
 		w.must(w.event(ctx, store, uuid.New()))
-		due := storage.PeekResult{Events: true, Jobs: true}
+		due := eventstore.PeekResult{Events: true, Jobs: true}
 		expect("due", 0, due)
 
 		consumer := w.bind(store, nil).Consumers[0].Inbox.(interface {

@@ -11,8 +11,10 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/service"
@@ -59,7 +61,7 @@ func TestNamingAStoreKeepsTheIDsThatItHasPublished(t *testing.T) {
 		}
 		all := w.add("old", "new")
 		old, fresh := w.outside(all[0]), w.outside(all[1])
-		if m := publish(old); m.ID != id || m.Headers[storage.HeaderStore] != "" {
+		if m := publish(old); m.ID != id || m.Headers[eventstore.HeaderStore] != "" {
 			w.Errorf("a store without a name published %v with %v", m.ID, m.Headers)
 		}
 		r := w.start()
@@ -68,8 +70,8 @@ func TestNamingAStoreKeepsTheIDsThatItHasPublished(t *testing.T) {
 		if m := publish(old); m.ID != id || fmt.Sprint(m.Headers) != "map[outbox-store:old]" {
 			w.Errorf("the existing store published %v with %v, want %v", m.ID, m.Headers, id)
 		}
-		identity, err := fresh.(storage.NamedStore).Identify(w.Context(),
-			storage.IdentifyParams{Name: "other"})
+		identity, err := fresh.(eventstore.NamedStore).Identify(w.Context(),
+			eventstore.IdentifyParams{Name: "other"})
 		w.must(err)
 		if m := publish(fresh); m.ID == id || identity.EnqueuedID(m.ID) != id ||
 			identity.Name != "new" {
@@ -107,7 +109,8 @@ func TestImitationsOfPostgreSQLAreRefused(t *testing.T) {
 		l.URL += "&search_path=public,pg_catalog"
 		for name, version := range imitatedVersions {
 			w.exec(l.URL, "CREATE OR REPLACE FUNCTION version() RETURNS text RETURN '"+version+"'")
-			_, err := w.outside(l).Join(w.Context(), storage.JoinParams{Relay: uuid.New()})
+			_, err := parts.Of(w.outside(l)).Join(w.Context(),
+				eventstore.JoinParams{Relay: uuid.New()})
 			if !errors.Is(err, outbox.ErrUnusable) || !strings.Contains(err.Error(), name) {
 				w.Errorf("Join on %s: %v", name, err)
 			}

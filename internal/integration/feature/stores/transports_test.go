@@ -10,16 +10,17 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testenv/process"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
 	outboxwebhook "github.com/outboxgen/outboxgen/runtime/publish/webhook"
 	"github.com/outboxgen/outboxgen/runtime/service"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // carrier is a transport under test. Its count supports the limit in docs/reference/running.md.

@@ -14,11 +14,11 @@ import (
 
 	old "github.com/outboxgen/outboxgen/internal/integration/transport/external/adoption/events"
 	next "github.com/outboxgen/outboxgen/internal/integration/transport/registry/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // TestADeployStrandsNoMessage rolls a consumer forward, back and forward again. The new release

@@ -22,12 +22,12 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/transport/external/adoption"
 	old "github.com/outboxgen/outboxgen/internal/integration/transport/external/adoption/events"
 	next "github.com/outboxgen/outboxgen/internal/integration/transport/registry/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
 )
 

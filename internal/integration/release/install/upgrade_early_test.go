@@ -18,11 +18,13 @@ import (
 
 	pg "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
 	lite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -47,7 +49,7 @@ func TestServersUpgradeOpensUnversionedData(t *testing.T) {
 				FROM unnest(ARRAY['pg_monitor', 'public']) AS r`)
 			equal(t, "rights", rights, []string{"true true", "false false"})
 
-			for _, dead := range d.find(storage.StateDead) {
+			for _, dead := range d.find(eventstore.StateDead) {
 				if dead.Key == "dead" {
 					d.replay(dead.ID)
 				}
@@ -132,7 +134,7 @@ func (d *earlyDatabase) drainInbox(released contents) {
 	for _, m := range released.DeadMessages {
 		replay.Numbers = append(replay.Numbers, m.Number)
 	}
-	_, err := d.store.ReplayDeadMessages(ctx, replay)
+	_, err := parts.Of(d.store).Inbox.ReplayDeadMessages(ctx, replay)
 	check(t, err)
 	check(t, d.witness.Upkeep(ctx))
 
@@ -162,7 +164,7 @@ func (d *earlyDatabase) drainOutbox(released contents) {
 		"retrying": {id("retrying")}, "interrupted": {id("interrupted")},
 		"dead": {id("dead")}, "replayed": {id("replayed")},
 	})
-	equal(d.t, "delayed", d.find(storage.StateDelayed), released.Delayed)
+	equal(d.t, "delayed", d.find(eventstore.StateDelayed), released.Delayed)
 }
 
 func earlyID(name string) outbox.ID { return outbox.DerivedID(pg.Service, "thing.happened", name) }
@@ -176,9 +178,7 @@ type earlyDatabase struct {
 	prefix  string // of the tables
 
 	store interface {
-		storage.Store
 		storage.Operator
-		inboxstore.Operator
 	}
 	witness interface {
 		inbox.Handler
@@ -278,32 +278,32 @@ func (d *earlyDatabase) publish(events int) []outbox.Message {
 	return broker.Messages()
 }
 
-func (d *earlyDatabase) find(state storage.State) []storage.EventStatus {
-	found, err := d.store.FindEvents(d.t.Context(),
-		storage.FindEventsParams{State: state, Limit: 100, Payloads: true})
+func (d *earlyDatabase) find(state eventstore.State) []eventstore.EventStatus {
+	found, err := parts.Of(d.store).FindEvents(d.t.Context(),
+		eventstore.FindEventsParams{State: state, Limit: 100, Payloads: true})
 	check(d.t, err)
 	return found.Events
 }
 
 // contents is everything that operators can read.
 type contents struct {
-	Pending, Delayed, Dead, Published []storage.EventStatus
+	Pending, Delayed, Dead, Published []eventstore.EventStatus
 
 	DeadMessages []inboxstore.DeadMessage
-	Actions      []storage.Action
+	Actions      []eventstore.Action
 }
 
 func (d *earlyDatabase) contents() contents {
 	ctx := d.t.Context()
-	dead, err := d.store.ListDeadMessages(ctx,
+	dead, err := parts.Of(d.store).Inbox.ListDeadMessages(ctx,
 		inboxstore.ListDeadMessagesParams{Limit: 100, Payloads: true})
 	check(d.t, err)
-	log, err := d.store.ListActions(ctx, storage.ListActionsParams{Limit: 100})
+	log, err := parts.Of(d.store).ListActions(ctx, eventstore.ListActionsParams{Limit: 100})
 	check(d.t, err)
 
 	return contents{
-		Pending: d.find(storage.StatePending), Delayed: d.find(storage.StateDelayed),
-		Dead: d.find(storage.StateDead), Published: d.find(storage.StatePublished),
+		Pending: d.find(eventstore.StatePending), Delayed: d.find(eventstore.StateDelayed),
+		Dead: d.find(eventstore.StateDead), Published: d.find(eventstore.StatePublished),
 		DeadMessages: dead.Messages, Actions: log.Actions,
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/sql"
 	owndb "github.com/outboxgen/outboxgen/internal/integration/release/upgrade/events/outboxdb"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
 	"github.com/outboxgen/outboxgen/internal/testutil/storequeries"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -54,7 +54,7 @@ func (w *world) refused() (names []string) {
 	defer conn.Release()
 
 	db := &preparer{conn: conn.Conn()}
-	library := outboxdb.New(db, storequeries.Postgres(w, "."))
+	library := queries.New(db, storequeries.Postgres(w, "."))
 	for name := range storequeries.Of(w, ".") {
 		method := storequeries.Method(w, name, owndb.New(db), library)
 		in := []reflect.Value{reflect.ValueOf(w.Context())}

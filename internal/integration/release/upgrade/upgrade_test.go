@@ -13,8 +13,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/outboxgen/outboxgen/internal/integration/release/upgrade/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -31,8 +33,8 @@ func (w *world) wraps(err, wrapped error) {
 func (w *world) claim() error {
 	store := events.NewStore(w.pool)
 	_, err := store.InTx(w.Context(), inboxstore.InTxParams[pgx.Tx]{Run: func(tx pgx.Tx) error {
-		_, err := store.Claim(w.Context(), tx,
-			inboxstore.ClaimParams{Consumer: "walker", Event: uuid.New()})
+		_, err := parts.Of(store).Inbox.Claim(w.Context(), tx,
+			consumerstore.ClaimParams{Consumer: "walker", Event: uuid.New()})
 		return err
 	}})
 	return err
@@ -117,9 +119,12 @@ func TestDeadMessagesAreNotMigratedAway(t *testing.T) {
 	w.migrate(latest)
 	id := uuid.New()
 	_, err := w.store.InTx(t.Context(), inboxstore.InTxParams[pgx.Tx]{Run: func(tx pgx.Tx) error {
-		_, err := w.store.AddDeadMessage(t.Context(), tx, inboxstore.AddDeadMessageParams{
-			Dead: inboxstore.DeadMessage{Message: outbox.Message{ID: id, Type: "x"}, Consumer: "c"},
-		})
+		_, err := parts.Of(w.store).Inbox.AddDeadMessage(t.Context(), tx,
+			consumerstore.AddDeadMessageParams{
+				Dead: inboxstore.DeadMessage{
+					Message: outbox.Message{ID: id, Type: "x"}, Consumer: "c",
+				},
+			})
 		return err
 	}})
 	w.must(err)

@@ -19,7 +19,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
@@ -105,7 +105,7 @@ func (p *program) publish() {
 		m := &outbox.Message{
 			ID: uuid.New(), Type: "thing.happened", Version: 1, Source: events.Service,
 			Topic: "things", Key: "a", Payload: []byte(`{"entity": "a", "n": 1}`),
-			ContentType: storage.ContentType, CreatedAt: time.Now(),
+			ContentType: eventstore.ContentType, CreatedAt: time.Now(),
 		}
 		eventually.Succeeds(p.T, func() error { return publisher.Publish(p.Context(), m) })
 	}

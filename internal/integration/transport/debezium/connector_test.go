@@ -13,11 +13,13 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/captured/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // The stages share one deployment, because each JVM takes seconds to start.
@@ -108,8 +110,8 @@ func (d *deployment) checkMessages(ids []outbox.ID) {
 			return d.count("effect WHERE id = $1", id) == 2 &&
 				d.count("shop.app_outbox WHERE id = $1", id) == 0
 		})
-		stored, err := d.store.FindEvents(d.Context(), storage.FindEventsParams{
-			State: storage.StatePublished, Filter: storage.Filter{IDs: []outbox.ID{id}},
+		stored, err := parts.Of(d.store).FindEvents(d.Context(), eventstore.FindEventsParams{
+			State: eventstore.StatePublished, Filter: storage.Filter{IDs: []outbox.ID{id}},
 			Limit: 1, Payloads: true,
 		})
 		d.must(err)

@@ -14,7 +14,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/captured/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/operate"
@@ -31,8 +32,9 @@ func withoutConnector(t *testing.T) *world {
 	return w
 }
 
-func (w *world) sweep(seen ...storage.Sighting) storage.SweepEventsResult {
-	r, err := w.store.SweepEvents(w.Context(), storage.SweepEventsParams{Seen: seen})
+func (w *world) sweep(seen ...eventstore.Sighting) eventstore.SweepEventsResult {
+	r, err := parts.Of(w.store).Capture.SweepEvents(w.Context(),
+		eventstore.SweepEventsParams{Seen: seen})
 	w.must(err)
 	return r
 }
@@ -41,9 +43,9 @@ func TestSweepSettlesOnlyRowsThatMatchBothSeqAndID(t *testing.T) {
 	t.Parallel()
 	w := withoutConnector(t)
 	a, b, c := w.enqueue(thing), w.enqueue(thing), w.enqueue(thing)
-	r := w.sweep(storage.Sighting{Seq: 1, ID: b}, storage.Sighting{Seq: 2, ID: a},
-		storage.Sighting{Seq: 3, ID: c}, storage.Sighting{Seq: 3, ID: c},
-		storage.Sighting{Seq: 1, ID: uuid.New(), Transaction: 1 << 50})
+	r := w.sweep(eventstore.Sighting{Seq: 1, ID: b}, eventstore.Sighting{Seq: 2, ID: a},
+		eventstore.Sighting{Seq: 3, ID: c}, eventstore.Sighting{Seq: 3, ID: c},
+		eventstore.Sighting{Seq: 1, ID: uuid.New(), Transaction: 1 << 50})
 	if r.Early || len(r.Swept) != 1 || r.Swept[0].Events != 1 {
 		t.Errorf("got %+v, want one settled event", r)
 	}
@@ -54,17 +56,17 @@ func TestSweepSettlesOnlyRowsThatMatchBothSeqAndID(t *testing.T) {
 // watcher passes the relay's callbacks to the test.
 type watcher struct {
 	outbox.Publisher
-	params chan storage.WatchParams
+	params chan eventstore.WatchParams
 }
 
-func (w watcher) WatchBroker(ctx context.Context, p storage.WatchParams) error {
+func (w watcher) WatchBroker(ctx context.Context, p eventstore.WatchParams) error {
 	w.params <- p
 	<-ctx.Done()
 	return nil
 }
 
-func (w *world) watch() storage.WatchParams {
-	params := make(chan storage.WatchParams, 1)
+func (w *world) watch() eventstore.WatchParams {
+	params := make(chan eventstore.WatchParams, 1)
 	w.relay(watcher{params: params})
 	return eventually.Receive(w, "the sweeper", params)
 }
@@ -73,14 +75,14 @@ func TestSweeperWaitsForARowThatIsNotVisibleYet(t *testing.T) {
 	t.Parallel()
 	w := withoutConnector(t)
 	p, settled := w.watch(), make(chan error, 1)
-	marker := storage.Sighting{Seq: 1, ID: w.enqueue(thing)}
+	marker := eventstore.Sighting{Seq: 1, ID: w.enqueue(thing)}
 	w.must(pgx.BeginFunc(t.Context(), w.pool, func(tx pgx.Tx) error {
 		_, err := w.store.Enqueue(t.Context(), tx, thing...)
 		w.must(err)
-		late := storage.Sighting{Seq: 2}
+		late := eventstore.Sighting{Seq: 2}
 		w.must(tx.QueryRow(t.Context(), "SELECT id, writer FROM shop.app_outbox WHERE seq = 2").
 			Scan(&late.ID, &late.Transaction))
-		go func() { settled <- p.Settle([]storage.Sighting{marker, late}) }()
+		go func() { settled <- p.Settle([]eventstore.Sighting{marker, late}) }()
 		w.awaitCount(1, "shop.app_outbox_sent")
 		return nil
 	}))
@@ -94,11 +96,11 @@ func TestSweeperReportsAnOvertakenEvent(t *testing.T) {
 	w.enqueue([]events.Event{events.ThingHappenedV1{Entity: "another key"}})
 	skipped, later := w.enqueue(thing), w.enqueue(thing)
 	w.enqueue(thing)
-	w.must(w.watch().Settle([]storage.Sighting{{Seq: 3, ID: later, Topic: "things", Key: "a"}}))
+	w.must(w.watch().Settle([]eventstore.Sighting{{Seq: 3, ID: later, Topic: "things", Key: "a"}}))
 	const marked = "shop.app_outbox WHERE last_error IS NOT NULL"
 	w.awaitCount(1, marked)
 	w.operate("verify", operate.ExitProblems, skipped.String(), "Debezium skipped")
-	w.sweep(storage.Sighting{Seq: 2, ID: skipped})
+	w.sweep(eventstore.Sighting{Seq: 2, ID: skipped})
 	w.expect(0, marked)
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
@@ -120,9 +120,9 @@ func TestSweeperReadsAddedPartitions(t *testing.T) {
 		check(t, err)
 		t.Cleanup(sweeper.Close)
 		servicetest.Launch(t, func(ctx context.Context) error {
-			return sweeper.WatchBroker(ctx, storage.WatchParams{
+			return sweeper.WatchBroker(ctx, eventstore.WatchParams{
 				Topics: func() []string { return []string{topic} },
-				Settle: func([]storage.Sighting) error { return nil },
+				Settle: func([]eventstore.Sighting) error { return nil },
 				Report: func(error) {},
 			})
 		})

@@ -15,7 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
@@ -130,7 +130,7 @@ func TestHeadersOfOtherClients(t *testing.T) {
 	w.start(t, w.consumer(t, jetstream.ConsumerConfig{}), outboxnats.SubscriberConfig{},
 		func(_ context.Context, m *outbox.Message) error { got <- m; return nil })
 	m := eventually.Receive(t, "a delivery", got)
-	want := map[string]string{storage.HeaderTraceparent: traceparent}
+	want := map[string]string{eventstore.HeaderTraceparent: traceparent}
 	if diff := cmp.Diff(want, m.Headers); diff != "" || m.Key != "lower" ||
 		m.TypeName() != "order.placed@1" || m.Topic != "orders.placed" {
 		t.Errorf("got %v on %s with key %q and headers %s", m, m.Topic, m.Key, diff)

@@ -8,9 +8,9 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
 )
 
@@ -19,7 +19,7 @@ func TestVerifyFailsOnAsynchronousPersistence(t *testing.T) {
 	w := newWorld(t, func(c *jetstream.StreamConfig) { c.PersistMode = jetstream.AsyncPersistMode })
 	var placed outbox.PayloadType
 	placed.Topic = "orders.placed"
-	config := servicetest.OnBroker(outboxtest.NewMemStore(1),
+	config := servicetest.OnBroker(memstore.New(1),
 		outboxnats.NewTransport(w.js, outboxnats.TransportConfig{}), []outbox.PayloadType{placed})
 
 	out, code := servicetest.Try(t, config, "verify")

@@ -22,7 +22,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/pubsubenv"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testenv/waiting"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
@@ -149,7 +149,7 @@ func (w *world) refuse(methods string, code codes.Code, message string) {
 func event(key string) *outbox.Message {
 	return &outbox.Message{
 		ID: uuid.New(), Type: "thing.happened", Version: 1, Source: "shop", Topic: topic, Key: key,
-		Payload: []byte("{}"), ContentType: storage.ContentType, CreatedAt: time.Now(),
+		Payload: []byte("{}"), ContentType: eventstore.ContentType, CreatedAt: time.Now(),
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/redisenv"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -101,7 +101,7 @@ func (w *world) do(args ...any) {
 func event(payload string) *outbox.Message {
 	return &outbox.Message{
 		ID: uuid.New(), Type: "thing.happened", Version: 1, Source: "shop", Topic: topic, Key: "k",
-		Payload: []byte(payload), ContentType: storage.ContentType, CreatedAt: time.Now(),
+		Payload: []byte(payload), ContentType: eventstore.ContentType, CreatedAt: time.Now(),
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
@@ -89,7 +89,7 @@ func (b *mixedBatches) Publish(ctx context.Context, m *outbox.Message) error {
 func (b *mixedBatches) neighbour(kind, topic string, isKeyless bool) *outbox.Message {
 	m := &outbox.Message{
 		ID: uuid.New(), Type: kind, Version: 1, Source: "outboxgen/neighbours", Topic: topic,
-		Payload: []byte("{}"), ContentType: storage.ContentType, CreatedAt: time.Now(),
+		Payload: []byte("{}"), ContentType: eventstore.ContentType, CreatedAt: time.Now(),
 	}
 	if !isKeyless {
 		m.Key = m.ID.String()

@@ -13,12 +13,14 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 	"github.com/outboxgen/outboxgen/runtime/transport"
@@ -69,17 +71,19 @@ func (s *Service) ExpectRereadToBeParked() {
 	}
 	p.fixed.Store(true)
 	_, stop := p.run()
-	want, operator := p.publish("k", 1), p.db.Store.(inboxstore.Operator)
+	want, operator := p.publish("k", 1), p.db.Store.(consumerstore.Operator)
 	p.expectApplied(want)
 	stop()
 	eventually.True(p, "the event is forgotten", func() bool {
 		_, err := operator.Forget(s.Context(),
-			inboxstore.ForgetParams{Consumer: "stock", Retention: retention, Limit: 10})
+			consumerstore.ForgetParams{Consumer: "stock", Retention: retention, Limit: 10})
 		s.must(err)
-		r, err := operator.CountHandled(s.Context(), inboxstore.CountHandledParams{})
+		r, err := operator.CountHandled(s.Context(), consumerstore.CountHandledParams{})
 		s.must(err) // the subscriber's upkeep may have deleted it
 		return !slices.ContainsFunc(r.Counts,
-			func(c inboxstore.HandledCount) bool { return c.Consumer == "stock" && c.Events > 0 })
+			func(c consumerstore.HandledCount) bool {
+				return c.Consumer == "stock" && c.Events > 0
+			})
 	})
 	s.Topology.Consumers[0].Group = "again"
 	p.run()
@@ -143,7 +147,7 @@ func (p *shop) publish(key string, n int) (skus []string) {
 		p.must(publisher.Publish(p.Context(), &outbox.Message{
 			ID: uuid.New(), Type: sample.Placed.Name, Version: 1, Source: "shop", Key: key,
 			Topic: p.Topology.Topics[0], Payload: fmt.Appendf(nil, order, p.sent),
-			ContentType: storage.ContentType, CreatedAt: time.Now(),
+			ContentType: eventstore.ContentType, CreatedAt: time.Now(),
 		}))
 		skus = append(skus, fmt.Sprint(p.sent))
 	}

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 )
 
 func succeed(context.Context, jobstore.Statements) error { return nil }
@@ -48,21 +48,21 @@ func TestOnlyAFailureAfterASuccessIsWorthRetrying(t *testing.T) {
 			t.Helper()
 			open := func() (Pool, error) { return Pool{Close: func() {}}, nil }
 			got := c.Use(t.Context(), open, read)
-			if errors.Is(got, storage.ErrUnsupported) {
-				got = storage.ErrUnsupported
+			if errors.Is(got, eventstore.ErrUnsupported) {
+				got = eventstore.ErrUnsupported
 			}
 			if got != want {
 				t.Errorf("got %v, want %v", got, want)
 			}
 		}
-		use(hang, storage.ErrUnsupported)
-		use(succeed, storage.ErrUnsupported) // during the pause
+		use(hang, eventstore.ErrUnsupported)
+		use(succeed, eventstore.ErrUnsupported) // during the pause
 		time.Sleep(10 * timeout)
 		use(succeed, nil)
 		use(hang, context.DeadlineExceeded)
 		use(succeed, nil)
 		use(hang, context.DeadlineExceeded)
-		use(hang, storage.ErrUnsupported)
+		use(hang, eventstore.ErrUnsupported)
 	})
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 func doubtful(o Outcome) Outcome {
@@ -79,17 +79,18 @@ func TestAFailureCountsAgainstTheEventOnlyIfOthersSucceed(t *testing.T) {
 func TestAnAnswerDecidesWhatBecomesOfAnEventAndItsKey(t *testing.T) {
 	held := Outcome{Result: Refused, Err: errAttempt, Held: true}
 	insisted := Outcome{Result: Refused, Err: errAttempt, Policy: relayed.Policy{Blocks: true}}
-	strict, keyless := storage.Policy{Strict: true}, storage.Policy{Strict: true, Unordered: true}
+	strict, keyless := eventstore.Policy{Strict: true},
+		eventstore.Policy{Strict: true, Unordered: true}
 	last := testConfig.MaxAttempts - 1
 	for name, test := range map[string]struct {
 		outcome  Outcome
-		policy   storage.Policy
+		policy   eventstore.Policy
 		verdict  Verdict
 		delay    time.Duration
 		holdsKey bool
 	}{
-		"last refusal":         {refused, storage.Policy{}, Dead, 0, false},
-		"a consumer insists":   {insisted, storage.Policy{}, Retried, 0, true},
+		"last refusal":         {refused, eventstore.Policy{}, Dead, 0, false},
+		"a consumer insists":   {insisted, eventstore.Policy{}, Retried, 0, true},
 		"strict":               {refused, strict, Blocking, 0, true},
 		"strict but unordered": {refused, keyless, Dead, 0, false},
 		"not tried":            {Outcome{Result: NotTried}, strict, Untried, 0, true},

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // settledAll records what attempts have come to, as if the database had been told.
@@ -18,7 +18,7 @@ func results(r Result) func(*Event) Outcome {
 }
 
 // keyed returns items of as many keys, all of topic t.
-func keyed(n int) (items []storage.Item) {
+func keyed(n int) (items []eventstore.Item) {
 	for seq := range int64(n) {
 		items = append(items, item(seq+1, fmt.Sprint("key ", seq), "t"))
 	}
@@ -37,7 +37,7 @@ func TestAKeyThatGoesOnIsReadAtOnce(t *testing.T) {
 	if !slices.Equal(p.Known, []int64{2, 3}) {
 		t.Errorf("a read leaves out %v, want the events behind the one that failed", p.Known)
 	}
-	l.AcceptDue(p, []storage.Item{item(1, "a", "t")}, nil)
+	l.AcceptDue(p, []eventstore.Item{item(1, "a", "t")}, nil)
 	l.ended(now, l.begun(now)[0], acknowledge)
 	if r := l.Resumable(); len(r.Keys) != 0 {
 		t.Errorf("got %+v while an event of the key is not settled", r.Keys)
@@ -47,7 +47,7 @@ func TestAKeyThatGoesOnIsReadAtOnce(t *testing.T) {
 	if len(r.Keys) != 1 || r.Keys[0].Key != "a" || r.Keys[0].From != 2 || r.Keys[0].To != 3 {
 		t.Fatalf("got %+v, want events 2 to 3 of the key", r.Keys)
 	}
-	l.AcceptResumed(r, []storage.Item{item(2, "a", "t"), item(3, "a", "t")}, nil, now)
+	l.AcceptResumed(r, []eventstore.Item{item(2, "a", "t"), item(3, "a", "t")}, nil, now)
 	for _, seq := range []int64{2, 3} {
 		begun := l.begun(now)
 		if len(begun) != 1 || begun[0].Events[0].Seq != seq {
@@ -71,16 +71,16 @@ func TestAHeadThatWaitsBehindAnotherIsNotForgotten(t *testing.T) {
 		l.ended(now, l.begun(now)[0], results(r))
 		l.settledAll()
 	}
-	due := func(i storage.Item) {
+	due := func(i eventstore.Item) {
 		p, _ := l.Plan(now)
-		l.AcceptDue(p, []storage.Item{i}, nil)
+		l.AcceptDue(p, []eventstore.Item{i}, nil)
 	}
 	try(Refused)
 	due(item(1, "a", "t"))
 	try(Acknowledged)
 	waits := item(5, "a", "t")
 	waits.NotDue = true
-	l.AcceptResumed(l.Resumable(), []storage.Item{item(3, "a", "t"), waits}, nil, now)
+	l.AcceptResumed(l.Resumable(), []eventstore.Item{item(3, "a", "t"), waits}, nil, now)
 	if n := l.Figures().InFlight; n != 1 {
 		t.Errorf("%d events of the key are in flight, want the one that is due", n)
 	}
@@ -111,14 +111,14 @@ func TestAKeyIsNotReadOnWhileItsTopicIsDown(t *testing.T) {
 	l.ended(now, up, results(Refused))
 	l.settledAll()
 	p, _ := l.Plan(now)
-	l.AcceptDue(p, []storage.Item{item(21, "a", "up")}, nil)
+	l.AcceptDue(p, []eventstore.Item{item(21, "a", "up")}, nil)
 	l.ended(now, l.begun(now)[0], acknowledge)
 	l.settledAll()
 	r := l.Resumable()
 	if len(r.Keys) != 1 {
 		t.Fatalf("got %+v, want the key", r.Keys)
 	}
-	l.AcceptResumed(r, []storage.Item{item(22, "a", "t")}, nil, now)
+	l.AcceptResumed(r, []eventstore.Item{item(22, "a", "t")}, nil, now)
 	if r := l.Resumable(); len(r.Keys) != 0 || !l.shards[0].lanes["a"].awaitsTopic() {
 		t.Errorf("got %+v to read although the topic cannot be reached", r.Keys)
 	}
@@ -131,10 +131,10 @@ func TestARewindReadsBehindAHeadThatIsTriedAgain(t *testing.T) {
 	l.ended(now, l.begun(now)[0], results(Refused))
 	l.settledAll()
 	p, _ := l.Plan(now)
-	l.AcceptDue(p, []storage.Item{item(1, "a", "t")}, nil)
+	l.AcceptDue(p, []eventstore.Item{item(1, "a", "t")}, nil)
 	now = now.Add(2 * sweepPeriod)
 	p, _ = l.Plan(now)
-	read := storage.ReadResult{Items: []storage.Item{item(2, "a", "t"), item(3, "a", "t")}}
+	read := eventstore.ReadResult{Items: []eventstore.Item{item(2, "a", "t"), item(3, "a", "t")}}
 	l.Accept(p, read, nil)
 	if n := l.Figures().InFlight; n != 3 {
 		t.Errorf("%d events of the key are in flight, want all three", n)
@@ -149,14 +149,14 @@ const keptProbes = breakerWaiting + 1
 func TestARewindDoesNotForgetWhatGoesBack(t *testing.T) {
 	now := time.Now()
 	l := New(testConfig)
-	l.Own([]storage.Ownership{{Shard: 0}}, 0, 0)
+	l.Own([]eventstore.Ownership{{Shard: 0}}, 0, 0)
 	p, _ := l.Plan(now)
 	items := keyed(20)
 	charged := map[int64]bool{}
 	for i := range items {
 		charged[items[i].Seq] = true
 	}
-	l.Accept(p, storage.ReadResult{Items: items}, charged)
+	l.Accept(p, eventstore.ReadResult{Items: items}, charged)
 	for range breakerThreshold {
 		l.ended(now, l.begun(now)[0], results(Unreachable))
 	}
@@ -240,7 +240,7 @@ func TestAnOpenBreakerLeavesLittleInMemory(t *testing.T) {
 	if p.Reads[0].After != 0 {
 		t.Errorf("the next read begins behind %d, want the beginning", p.Reads[0].After)
 	}
-	l.Accept(p, storage.ReadResult{Items: keyed(100)[20:]}, nil)
+	l.Accept(p, eventstore.ReadResult{Items: keyed(100)[20:]}, nil)
 	if n := l.Figures().InFlight; n < 80 {
 		t.Errorf("%d events are in flight, want all that were read", n)
 	}
@@ -374,11 +374,11 @@ func TestSilenceIsTheEventsFaultIfItsTopicAnswersOthers(t *testing.T) {
 func TestAChargedAttemptThatReachesNobodyIsGivenBack(t *testing.T) {
 	for result, want := range map[Result]int32{Unreachable: 2, Silent: 2, Refused: 3} {
 		l, now := New(testConfig), time.Now()
-		l.Own([]storage.Ownership{{Shard: 0}}, 0, 0)
+		l.Own([]eventstore.Ownership{{Shard: 0}}, 0, 0)
 		p, _ := l.Plan(now)
 		i := item(1, "a", "t")
 		i.Attempts = 3 // with the one that is charged
-		l.Accept(p, storage.ReadResult{Items: []storage.Item{i}}, map[int64]bool{1: true})
+		l.Accept(p, eventstore.ReadResult{Items: []eventstore.Item{i}}, map[int64]bool{1: true})
 		l.ended(now, l.begun(now)[0], results(result))
 		if e := l.Unsettled()[0]; e.Verdict != Retried || e.Attempts != want {
 			t.Errorf("result %d: got verdict %d and %d attempts, want a retry and %d", result,

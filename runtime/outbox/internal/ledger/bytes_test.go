@@ -4,13 +4,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 const mebibyte = 1 << 20
 
 // omitting returns items as a read does that has left out their payloads of a mebibyte.
-func omitting(items ...storage.Item) []storage.Item {
+func omitting(items ...eventstore.Item) []eventstore.Item {
 	for i := range items {
 		items[i].Omitted = mebibyte
 	}
@@ -51,7 +51,7 @@ func TestAPayloadIsDroppedIfAttemptsHaveTakenItsRoomDuringTheRead(t *testing.T) 
 		p := s.plan()
 		s.begun(time.Now())
 
-		s.Accept(p, storage.ReadResult{Items: withPayloads(s.fresh(1), 1000)}, nil)
+		s.Accept(p, eventstore.ReadResult{Items: withPayloads(s.fresh(1), 1000)}, nil)
 		s.want("bytes", s.bytes, s.MaxBytes)
 		s.want("omitted", s.shards[0].flight[s.lastSeq].Omitted, 1000)
 	})
@@ -76,7 +76,7 @@ func TestOnlyASweepPastSkippedEventsReadsNoPayloads(t *testing.T) {
 		s.pass(sweepPeriod)
 		s.want("without held keys", s.plan().Bytes, s.MaxBytes)
 
-		held := []storage.Item{notDue(item(1, "a", "t")), item(2, "a", "t")}
+		held := []eventstore.Item{notDue(item(1, "a", "t")), item(2, "a", "t")}
 		s.read(held...)
 		s.pass(sweepPeriod)
 		s.want("with a held key", s.plan().Bytes, 0)

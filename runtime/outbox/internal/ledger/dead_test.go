@@ -5,17 +5,17 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/members"
 )
 
 // deathCause makes the ledger give up on an event. Both functions may be nil.
 type deathCause struct {
-	prepare func(*storage.Item) // changes the row before it is read
-	attempt func(*scene)        // makes the event's attempt
+	prepare func(*eventstore.Item) // changes the row before it is read
+	attempt func(*scene)           // makes the event's attempt
 }
 
-func onLastAttempt(i *storage.Item) { i.Attempts = testConfig.MaxAttempts - 1 }
+func onLastAttempt(i *eventstore.Item) { i.Attempts = testConfig.MaxAttempts - 1 }
 
 // fatalResults has a case for each Result that can make a dead letter.
 var fatalResults = map[string]deathCause{
@@ -30,11 +30,11 @@ var fatalResults = map[string]deathCause{
 
 // fatalRows are given up without an attempt.
 var fatalRows = map[string]deathCause{
-	"unreadable":   {prepare: func(i *storage.Item) { i.Unreadable = errAttempt }},
-	"no version":   {prepare: func(i *storage.Item) { i.Version = 0 }},
-	"invalid type": {prepare: func(i *storage.Item) { i.Type = "x@1" }},
-	"no topic":     {prepare: func(i *storage.Item) { i.Topic = "" }},
-	"crashed the relay": {prepare: func(i *storage.Item) {
+	"unreadable":   {prepare: func(i *eventstore.Item) { i.Unreadable = errAttempt }},
+	"no version":   {prepare: func(i *eventstore.Item) { i.Version = 0 }},
+	"invalid type": {prepare: func(i *eventstore.Item) { i.Type = "x@1" }},
+	"no topic":     {prepare: func(i *eventstore.Item) { i.Topic = "" }},
+	"crashed the relay": {prepare: func(i *eventstore.Item) {
 		i.Interrupted, i.Attempts = true, testConfig.MaxAttempts
 	}},
 }
@@ -50,16 +50,16 @@ func TestOnlyAStrictDeadLetterHoldsItsKeyWhateverItsCause(t *testing.T) {
 
 	type ordering struct {
 		key     string
-		policy  storage.Policy
+		policy  eventstore.Policy
 		verdict Verdict
 	}
 	orderings := map[string]ordering{
-		"OrderingNone":   {"a", storage.Policy{Unordered: true}, Dead},
-		"OrderingKey":    {"a", storage.Policy{}, Dead},
-		"OrderingStrict": {"a", storage.Policy{Strict: true}, Blocking},
+		"OrderingNone":   {"a", eventstore.Policy{Unordered: true}, Dead},
+		"OrderingKey":    {"a", eventstore.Policy{}, Dead},
+		"OrderingStrict": {"a", eventstore.Policy{Strict: true}, Blocking},
 	}
 	members.Cover(t, members.Source(t, "runtime/outbox").Constants("Ordering"), orderings, nil)
-	orderings["strict without a key"] = ordering{"", storage.Policy{Strict: true}, Dead}
+	orderings["strict without a key"] = ordering{"", eventstore.Policy{Strict: true}, Dead}
 
 	for _, causes := range []map[string]deathCause{fatalResults, fatalRows} {
 		for causeName, cause := range causes {
@@ -80,7 +80,7 @@ func TestOnlyAStrictDeadLetterHoldsItsKeyWhateverItsCause(t *testing.T) {
 }
 
 // giveUp reads an event, applies a cause to it, and returns the verdicts that the event has got.
-func (s *scene) giveUp(i storage.Item, cause deathCause) (verdicts []Verdict) {
+func (s *scene) giveUp(i eventstore.Item, cause deathCause) (verdicts []Verdict) {
 	if cause.prepare != nil {
 		cause.prepare(&i)
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // testConfig is a relay's by default.
@@ -23,7 +23,7 @@ func TestTheLargestValuesDoNotOverflow(t *testing.T) {
 		MinRetryDelay: math.MaxInt64 - 1, MaxRetryDelay: math.MaxInt64, Workers: math.MaxInt,
 		BatchSize: math.MaxInt,
 	})
-	l.Own([]storage.Ownership{{Shard: 1}}, 0, 0)
+	l.Own([]eventstore.Ownership{{Shard: 1}}, 0, 0)
 	p, ok := l.Plan(time.Now())
 	if !ok || p.Reads[0].Limit < 1 || p.Reads[0].Limit > maxReadLimit || p.Due[0].Limit < 1 {
 		t.Errorf("got a plan with limits %+v and %+v", p.Reads, p.Due)
@@ -34,16 +34,16 @@ func TestTheLargestValuesDoNotOverflow(t *testing.T) {
 }
 
 // item is one of shard 0.
-func item(seq int64, key, topic string) storage.Item {
-	return storage.Item{Type: "x", Version: 1, Topic: topic, Key: key, Seq: seq}
+func item(seq int64, key, topic string) eventstore.Item {
+	return eventstore.Item{Type: "x", Version: 1, Topic: topic, Key: key, Seq: seq}
 }
 
 // offered returns a ledger of one shard that has read items.
-func offered(c Config, items ...storage.Item) *Ledger {
+func offered(c Config, items ...eventstore.Item) *Ledger {
 	l := New(c)
-	l.Own([]storage.Ownership{{Shard: 0}}, 0, 0)
+	l.Own([]eventstore.Ownership{{Shard: 0}}, 0, 0)
 	p, _ := l.Plan(time.Now())
-	l.Accept(p, storage.ReadResult{Items: items}, nil)
+	l.Accept(p, eventstore.ReadResult{Items: items}, nil)
 	return l
 }
 
@@ -96,7 +96,7 @@ func TestAttemptsEndAtTheTopOfTheirRange(t *testing.T) {
 func TestABatchIsOfOneTopicThatAnswers(t *testing.T) {
 	c := testConfig
 	c.BatchSize = 3
-	var items []storage.Item
+	var items []eventstore.Item
 	for seq := range int64(20) {
 		key, topic := fmt.Sprint("key ", seq%10), []string{"even", "odd"}[seq%2]
 		items = append(items, item(seq+1, key, topic))
@@ -147,12 +147,12 @@ func TestABatchIsJudgedAsOneAttempt(t *testing.T) {
 		l, now := offered(c, item(1, "", "t")), time.Now()
 		l.ended(now, l.begun(now)[0], acknowledge)
 		for n := range test.attempts {
-			var items []storage.Item
+			var items []eventstore.Item
 			for seq := range int64(4) {
 				items = append(items, item(int64(n*4)+seq+2, "", "t"))
 			}
 			p, _ := l.Plan(now)
-			l.Accept(p, storage.ReadResult{Items: items}, nil)
+			l.Accept(p, eventstore.ReadResult{Items: items}, nil)
 			batch := l.begun(now)
 			if len(batch) != 1 || len(batch[0].Events) != 4 {
 				t.Fatalf("%s: got %d attempts, want one batch of four", name, len(batch))
@@ -193,7 +193,7 @@ func fromSeq(e *Event, seq int64, r Result) Result {
 // TestAStaleEntryHidesNoEventThatTravelsAlone has a lane wait in the queue of ordinary events, lose
 // its events, and get one that may have ended a process: that one is not published with others.
 func TestAStaleEntryHidesNoEventThatTravelsAlone(t *testing.T) {
-	s, topic := newShard(storage.Ownership{}), &topic{name: "t"}
+	s, topic := newShard(eventstore.Ownership{}), &topic{name: "t"}
 	l := newLane(s, "a")
 	interrupted := item(2, "a", "t")
 	interrupted.Interrupted = true
@@ -211,10 +211,10 @@ func TestAStaleEntryHidesNoEventThatTravelsAlone(t *testing.T) {
 
 func TestFifoThatNeverRunsEmptyStaysSmall(t *testing.T) {
 	var q fifo
-	s, topic := newShard(storage.Ownership{}), &topic{}
+	s, topic := newShard(eventstore.Ownership{}), &topic{}
 	newLane := func(seq int64) *lane {
 		l := &lane{shard: s}
-		l.queue = []*Event{{Item: &storage.Item{Seq: seq}, lane: l}}
+		l.queue = []*Event{{Item: &eventstore.Item{Seq: seq}, lane: l}}
 		s.flight[seq] = l.queue[0]
 		return l
 	}
@@ -240,20 +240,20 @@ func TestFifoThatNeverRunsEmptyStaysSmall(t *testing.T) {
 func TestOneBusyShardAmongManyIsReadInBatchesThatFitItsBytes(t *testing.T) {
 	const shards, payload = 64, 1000
 	l := New(testConfig)
-	var owned []storage.Ownership
+	var owned []eventstore.Ownership
 	for shard := range int32(shards) {
-		owned = append(owned, storage.Ownership{Shard: shard})
+		owned = append(owned, eventstore.Ownership{Shard: shard})
 	}
 	l.Own(owned, 0, 0)
 	p, _ := l.Plan(time.Now())
-	rows := make([]storage.Item, p.Reads[0].Limit)
+	rows := make([]eventstore.Item, p.Reads[0].Limit)
 	for i := range rows {
-		rows[i] = storage.Item{
+		rows[i] = eventstore.Item{
 			Seq:     int64(i + 1),
 			Payload: make([]byte, payload),
 		}
 	}
-	l.Accept(p, storage.ReadResult{Items: rows}, nil) // shard 0 has more, and nobody else has any
+	l.Accept(p, eventstore.ReadResult{Items: rows}, nil) // shard 0 has more, and nobody else has any
 	l.mu.Lock()
 	for _, e := range l.shards[0].flight {
 		l.forget(e)
@@ -272,7 +272,7 @@ func TestOneBusyShardAmongManyIsReadInBatchesThatFitItsBytes(t *testing.T) {
 func TestReadingAgainCostsLittle(t *testing.T) {
 	for left, want := range map[int]int{0: 60, 10_000: 60, 600_000: 6, 1 << 40: 0} {
 		l := New(testConfig)
-		l.Own([]storage.Ownership{{Shard: 1}}, 0, 0)
+		l.Own([]eventstore.Ownership{{Shard: 1}}, 0, 0)
 		now := l.rewound
 		times := 0
 		for range 60 * 60 {

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/xid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"pgregory.net/rapid"
 )
 
@@ -42,7 +42,7 @@ func (m *model) insert(xid uint64) {
 	m.rows = append(m.rows, &modelRow{
 		Type: "x", Version: 1, Key: key, Topic: topic,
 		Shard: shard, Seq: m.seq,
-		Policy: storage.Policy{
+		Policy: eventstore.Policy{
 			Strict: key == strictKey, Unordered: key == unorderedKey,
 			MaxAttempts: int32(m.seq % 3), // 0 leaves it to the relay
 		}, xid: xid, issued: m.now,
@@ -96,7 +96,7 @@ func (m *model) commit(xid uint64, commit bool) {
 }
 
 // visible returns copies of what a read would return.
-func (m *model) visible(filter func(*modelRow) bool) (out []storage.Item) {
+func (m *model) visible(filter func(*modelRow) bool) (out []eventstore.Item) {
 	for _, r := range m.rows {
 		if r.committed && filter(r) {
 			c := r.Item

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/xid"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
 	"pgregory.net/rapid"
 )
 
@@ -38,7 +38,7 @@ func (m *model) readNew() {
 	sampled := m.statuses && !m.innodb
 	m.cycles++
 	status := sampled && (m.ledger.WatermarkMoving(seen) || m.cycles%2 == 0)
-	mark := xid.WantsMark(storage.WatermarkParams{Seen: seen, State: m.watermark}, m.now)
+	mark := xid.WantsMark(eventstore.WatermarkParams{Seen: seen, State: m.watermark}, m.now)
 	m.retryDue = !sampled
 	m.then(func() { // the read takes its snapshot later than the plan was made
 		read := m.read(p)
@@ -50,7 +50,7 @@ func (m *model) readNew() {
 	})
 }
 
-func (m *model) read(p Plan) storage.ReadResult {
+func (m *model) read(p Plan) eventstore.ReadResult {
 	if m.together {
 		return m.readTogether(p)
 	}
@@ -59,7 +59,7 @@ func (m *model) read(p Plan) storage.ReadResult {
 
 // addStatus continues the statement of a read. The status has the read's snapshot, but its mark is
 // taken later. Large events are then read again, with a newer snapshot.
-func (m *model) addStatus(p Plan, read storage.ReadResult, mark bool) {
+func (m *model) addStatus(p Plan, read eventstore.ReadResult, mark bool) {
 	snapshot, _ := m.Snapshot(context.Background())
 	sample := xid.Sample{Snapshot: &snapshot}
 	m.retryDue = len(m.visible(func(r *modelRow) bool { return r.tried && r.due })) > 0
@@ -71,32 +71,32 @@ func (m *model) addStatus(p Plan, read storage.ReadResult, mark bool) {
 		if rapid.IntRange(0, 3).Draw(m.t, "large") == 3 {
 			read, sample.Snapshot = m.read(p), nil
 		}
-		read.Status = &storage.Status{Watermark: sample}
+		read.Status = &eventstore.Status{Watermark: sample}
 		m.then(func() { m.watch(p, read) })
 	})
 }
 
 // readEach reads every shard up to its limit.
-func (m *model) readEach(p Plan) (result storage.ReadResult) {
+func (m *model) readEach(p Plan) (result eventstore.ReadResult) {
 	for _, read := range p.Reads {
-		rows, _ := m.readBehind(p, []storage.ShardRead{read})
+		rows, _ := m.readBehind(p, []eventstore.ShardRead{read})
 		result.Items = append(result.Items, rows...)
 	}
 	return result
 }
 
 // readTogether reads the shards with the same position up to the sum of their limits.
-func (m *model) readTogether(p Plan) storage.ReadResult {
-	result := storage.ReadResult{Ends: make([]storage.ReadEnd, len(p.Reads))}
+func (m *model) readTogether(p Plan) eventstore.ReadResult {
+	result := eventstore.ReadResult{Ends: make([]eventstore.ReadEnd, len(p.Reads))}
 	for i, read := range p.Reads {
-		var group []storage.ShardRead
+		var group []eventstore.ShardRead
 		for _, other := range p.Reads {
 			if other.After == read.After {
 				group = append(group, other)
 			}
 		}
 		rows, more := m.readBehind(p, group)
-		result.Ends[i] = storage.ReadEnd{Seq: read.After, More: more}
+		result.Ends[i] = eventstore.ReadEnd{Seq: read.After, More: more}
 		for _, r := range rows {
 			result.Ends[i].Seq = r.Seq
 			if r.Shard == read.Shard {
@@ -112,13 +112,15 @@ func (m *model) readTogether(p Plan) storage.ReadResult {
 
 // readBehind returns the events of shards with the same position, by seq, up to the sum of their
 // limits, and whether there were as many.
-func (m *model) readBehind(p Plan, shards []storage.ShardRead) (rows []storage.Item, more bool) {
+func (m *model) readBehind(
+	p Plan, shards []eventstore.ShardRead,
+) (rows []eventstore.Item, more bool) {
 	limit := 0
 	for _, read := range shards {
 		limit += read.Limit
 	}
 	rows = m.visible(func(r *modelRow) bool {
-		wanted := slices.ContainsFunc(shards, func(read storage.ShardRead) bool {
+		wanted := slices.ContainsFunc(shards, func(read eventstore.ShardRead) bool {
 			return read.Shard == r.Shard && r.Seq > read.After
 		})
 		return wanted && !slices.Contains(p.Known, r.Seq)
@@ -127,13 +129,13 @@ func (m *model) readBehind(p Plan, shards []storage.ShardRead) (rows []storage.I
 }
 
 // watch asks for the watermark. The relay hears the answer later.
-func (m *model) watch(p Plan, read storage.ReadResult) {
+func (m *model) watch(p Plan, read eventstore.ReadResult) {
 	seen, wanted := m.ledger.WatermarkWanted(read.Items)
 	if !wanted {
 		m.accept(p, read)
 		return
 	}
-	params := storage.WatermarkParams{Seen: seen, State: m.watermark}
+	params := eventstore.WatermarkParams{Seen: seen, State: m.watermark}
 	if read.Status != nil {
 		params.Read = &read
 	}
@@ -149,19 +151,19 @@ func (m *model) watch(p Plan, read storage.ReadResult) {
 	})
 }
 
-func (m *model) askWatermark(p storage.WatermarkParams) (storage.WatermarkResult, error) {
+func (m *model) askWatermark(p eventstore.WatermarkParams) (eventstore.WatermarkResult, error) {
 	if m.innodb {
 		return m.innodbSource().Watermark(context.Background(), p)
 	}
 	return xid.WatermarkAt(context.Background(), m, p, m.now)
 }
 
-func (m *model) accept(p Plan, read storage.ReadResult) {
+func (m *model) accept(p Plan, read eventstore.ReadResult) {
 	m.ledger.Accept(p, read, m.charge(read.Items, false))
 }
 
 // charge counts attempts in the rows read and in the database.
-func (m *model) charge(rows []storage.Item, resumed bool) map[int64]bool {
+func (m *model) charge(rows []eventstore.Item, resumed bool) map[int64]bool {
 	charged := map[int64]bool{}
 	for _, s := range m.ledger.PoisonCandidates(rows, resumed) {
 		m.begun(s)
@@ -170,7 +172,7 @@ func (m *model) charge(rows []storage.Item, resumed bool) map[int64]bool {
 	return charged
 }
 
-func (m *model) begun(s *storage.Item) {
+func (m *model) begun(s *eventstore.Item) {
 	s.Attempts++
 	if r := m.row(s.Seq); r != nil {
 		r.Attempts, r.Interrupted, r.tried, r.due = s.Attempts, true, true, false
@@ -203,7 +205,7 @@ func (m *model) readResumed() {
 		resumed.Keys[i].Limit = min(resumed.Keys[i].Limit, 2)
 	}
 	m.then(func() {
-		var rows []storage.Item
+		var rows []eventstore.Item
 		for _, read := range resumed.Keys {
 			n := 0
 			rows = append(rows, m.visible(func(r *modelRow) bool {
@@ -418,7 +420,7 @@ func (m *model) ownAgain() {
 	for i := range int32(modelShards) {
 		if m.ledger.shards[i] == nil {
 			m.fence++
-			m.ledger.Own([]storage.Ownership{{Shard: i, Fence: m.fence}}, 0, 0)
+			m.ledger.Own([]eventstore.Ownership{{Shard: i, Fence: m.fence}}, 0, 0)
 		}
 	}
 }

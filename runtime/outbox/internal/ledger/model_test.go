@@ -3,7 +3,7 @@ package ledger
 import (
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"pgregory.net/rapid"
 )
 
@@ -13,7 +13,7 @@ const (
 )
 
 type modelRow struct {
-	storage.Item
+	eventstore.Item
 	xid       uint64
 	committed bool
 	tried     bool // it has a time for its next attempt
@@ -88,7 +88,7 @@ func (m *model) fresh(suspect bool) {
 	m.answered, m.watermark = map[string]time.Time{}, nil
 	m.fence++
 	for i := range modelShards {
-		m.ledger.Own([]storage.Ownership{{Shard: int32(i), Fence: m.fence, Suspect: suspect}},
+		m.ledger.Own([]eventstore.Ownership{{Shard: int32(i), Fence: m.fence, Suspect: suspect}},
 			m.seq, 3)
 	}
 }

@@ -3,15 +3,15 @@ package ledger
 import (
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // takeOver owns shard 0 after a relay that vanished with up to n events in flight, up to seq 9.
 func (s *scene) takeOver(n int) {
-	s.Own([]storage.Ownership{{Shard: 0, Suspect: true}}, 9, n)
+	s.Own([]eventstore.Ownership{{Shard: 0, Suspect: true}}, 9, n)
 }
 
-func (s *scene) candidates(resumed bool, items ...storage.Item) (seqs []int64) {
+func (s *scene) candidates(resumed bool, items ...eventstore.Item) (seqs []int64) {
 	for _, i := range s.PoisonCandidates(items, resumed) {
 		seqs = append(seqs, i.Seq)
 	}
@@ -23,16 +23,16 @@ func TestOnlyWhatAVanishedRelayMayHaveTriedIsChargedInAdvance(t *testing.T) {
 	interrupted, elsewhere := a, a
 	interrupted.Interrupted, elsewhere.Shard = true, 7
 	for name, test := range map[string]struct {
-		items []storage.Item
+		items []eventstore.Item
 		want  string
 	}{
 		"up to the relay's limit": {ofKey(1, 2, 3, 4), "[1 2 3]"},
 		"enqueued later":          {ofKey(9, 10), "[9]"},
-		"charged already":         {[]storage.Item{interrupted, b}, "[2]"},
-		"of another shard":        {[]storage.Item{elsewhere, b}, "[2]"},
-		"behind a retry":          {[]storage.Item{notDue(a), b, item(3, "a", "t")}, "[2]"},
+		"charged already":         {[]eventstore.Item{interrupted, b}, "[2]"},
+		"of another shard":        {[]eventstore.Item{elsewhere, b}, "[2]"},
+		"behind a retry":          {[]eventstore.Item{notDue(a), b, item(3, "a", "t")}, "[2]"},
 		"without a key": {
-			[]storage.Item{notDue(item(1, "", "t")), item(2, "", "t")}, "[2]",
+			[]eventstore.Item{notDue(item(1, "", "t")), item(2, "", "t")}, "[2]",
 		},
 	} {
 		play(t, name, func(s *scene) {
@@ -47,9 +47,9 @@ func TestOnlyWhatAVanishedRelayMayHaveTriedIsChargedInAdvance(t *testing.T) {
 
 	play(t, "in flight or held", func(s *scene) {
 		s.takeOver(3)
-		items := []storage.Item{notDue(a), b}
-		s.Accept(s.plan(), storage.ReadResult{
-			Items: items, Ends: []storage.ReadEnd{{Seq: 2, More: true}},
+		items := []eventstore.Item{notDue(a), b}
+		s.Accept(s.plan(), eventstore.ReadResult{
+			Items: items, Ends: []eventstore.ReadEnd{{Seq: 2, More: true}},
 		}, nil)
 		s.want("candidates", s.candidates(false, a, b, item(3, "a", "t")), "[1]")
 
@@ -61,16 +61,16 @@ func TestOnlyWhatAVanishedRelayMayHaveTriedIsChargedInAdvance(t *testing.T) {
 
 func TestChargingEndsOnceTheVanishedRelaysEventsAreRead(t *testing.T) {
 	for name, test := range map[string]struct {
-		end     storage.ReadEnd
+		end     eventstore.ReadEnd
 		goingOn bool
 	}{
-		"more of them":    {storage.ReadEnd{Seq: 5, More: true}, true},
-		"only later ones": {storage.ReadEnd{Seq: 9, More: true}, false},
-		"nothing more":    {storage.ReadEnd{Seq: 5}, false},
+		"more of them":    {eventstore.ReadEnd{Seq: 5, More: true}, true},
+		"only later ones": {eventstore.ReadEnd{Seq: 9, More: true}, false},
+		"nothing more":    {eventstore.ReadEnd{Seq: 5}, false},
 	} {
 		play(t, name, func(s *scene) {
 			s.takeOver(3)
-			s.Accept(s.plan(), storage.ReadResult{Ends: []storage.ReadEnd{test.end}}, nil)
+			s.Accept(s.plan(), eventstore.ReadResult{Ends: []eventstore.ReadEnd{test.end}}, nil)
 			s.want("it charges", len(s.candidates(false, ofKey(6)...)) > 0, test.goingOn)
 		})
 	}
@@ -78,12 +78,12 @@ func TestChargingEndsOnceTheVanishedRelaysEventsAreRead(t *testing.T) {
 
 func TestAnEventThatEndedEveryRelayIsDeadUnlessAConsumerInsists(t *testing.T) {
 	for name, test := range map[string]struct {
-		mayInsist func(*storage.Item) bool
+		mayInsist func(*eventstore.Item) bool
 		isTried   bool
 	}{
 		"no consumers": {nil, false},
-		"none insists": {func(*storage.Item) bool { return false }, false},
-		"one insists":  {func(*storage.Item) bool { return true }, true},
+		"none insists": {func(*eventstore.Item) bool { return false }, false},
+		"one insists":  {func(*eventstore.Item) bool { return true }, true},
 	} {
 		play(t, name, func(s *scene) {
 			s.MayInsist = test.mayInsist

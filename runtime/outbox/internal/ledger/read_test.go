@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
-func withPayloads(items []storage.Item, size int) []storage.Item {
+func withPayloads(items []eventstore.Item, size int) []eventstore.Item {
 	for i := range items {
 		items[i].Payload = make([]byte, size)
 	}
@@ -43,7 +43,7 @@ func TestReadsStopWhenHalfOfTheMemoryIsUsed(t *testing.T) {
 
 func TestAShardThatIsBeingChargedTakesNoShareOfARead(t *testing.T) {
 	play(t, "", func(s *scene) {
-		s.Own([]storage.Ownership{{Shard: 1, Suspect: true}}, 9, 3)
+		s.Own([]eventstore.Ownership{{Shard: 1, Suspect: true}}, 9, 3)
 		p := s.plan()
 		s.want("the healthy shard's limit", p.Reads[0].Limit, s.MaxEvents/2)
 		s.want("the other shard's limit", p.Reads[1].Limit, candidateLimit)
@@ -62,9 +62,10 @@ func TestAReadThatReachesItsLimitHasMoreToRead(t *testing.T) {
 func TestReadsFollowTheSizeOfRecentPayloads(t *testing.T) {
 	play(t, "", func(s *scene) {
 		s.MaxBytes = 100_000
-		limitAfter := func(items []storage.Item) int {
-			end := storage.ReadEnd{Seq: s.lastSeq, More: true}
-			s.Accept(s.plan(), storage.ReadResult{Items: items, Ends: []storage.ReadEnd{end}}, nil)
+		limitAfter := func(items []eventstore.Item) int {
+			end := eventstore.ReadEnd{Seq: s.lastSeq, More: true}
+			s.Accept(s.plan(), eventstore.ReadResult{Items: items, Ends: []eventstore.ReadEnd{end}},
+				nil)
 			for range items {
 				s.try(acknowledged)
 			}
@@ -78,12 +79,12 @@ func TestReadsFollowTheSizeOfRecentPayloads(t *testing.T) {
 
 func TestTheWatermarkIsAskedForWhileItCanMove(t *testing.T) {
 	for name, test := range map[string]struct {
-		watermark storage.WatermarkResult
+		watermark eventstore.WatermarkResult
 		want      bool
 	}{
-		"it has passed the events": {storage.WatermarkResult{Seq: 5}, false},
-		"it is behind them":        {storage.WatermarkResult{Seq: 4}, true},
-		"the store is watching":    {storage.WatermarkResult{Seq: 5, Watching: true}, true},
+		"it has passed the events": {eventstore.WatermarkResult{Seq: 5}, false},
+		"it is behind them":        {eventstore.WatermarkResult{Seq: 4}, true},
+		"the store is watching":    {eventstore.WatermarkResult{Seq: 5, Watching: true}, true},
 	} {
 		play(t, name, func(s *scene) {
 			p := s.plan()
@@ -99,11 +100,11 @@ func TestAReadThatBeganBehindALateEventIsNotUsed(t *testing.T) {
 	for lateAfter, want := range map[int64]bool{4: false, 5: true} {
 		play(t, "", func(s *scene) {
 			p := s.plan()
-			s.SetWatermark(&p, storage.WatermarkResult{Seq: 5})
+			s.SetWatermark(&p, eventstore.WatermarkResult{Seq: 5})
 			s.read(ofKey(5)...)
 
 			p = s.plan()
-			late := storage.WatermarkResult{Seq: 5, Late: true, LateAfter: lateAfter}
+			late := eventstore.WatermarkResult{Seq: 5, Late: true, LateAfter: lateAfter}
 			s.want("usable", s.SetWatermark(&p, late), want)
 			s.want("the next read begins after", s.plan().Reads[0].After, lateAfter)
 		})
@@ -117,7 +118,7 @@ func TestAReadLeavesOutOnlyKnownEventsWithinItsRange(t *testing.T) {
 		s.want("in memory", s.inMemory(), "[1 3]")
 
 		p := s.plan()
-		s.SetWatermark(&p, storage.WatermarkResult{Seq: 2})
+		s.SetWatermark(&p, eventstore.WatermarkResult{Seq: 2})
 		s.read()
 		s.want("known", slices.Sorted(slices.Values(s.plan().Known)), "[3 4]")
 	})
@@ -125,7 +126,7 @@ func TestAReadLeavesOutOnlyKnownEventsWithinItsRange(t *testing.T) {
 
 func TestEachEventOfAReadGoesToItsOwnShard(t *testing.T) {
 	play(t, "", func(s *scene) {
-		s.Own([]storage.Ownership{{Shard: 1}}, 0, 0)
+		s.Own([]eventstore.Ownership{{Shard: 1}}, 0, 0)
 		items := s.fresh(2)
 		items[1].Shard = 1
 		s.read(items...)
@@ -139,14 +140,14 @@ func TestAReadIsDroppedIfItsShardHasChangedHands(t *testing.T) {
 		"leaving":     func(s *scene) { s.GiveBack(1) },
 		"lost":        func(s *scene) { s.Disown(s.Owned()) },
 		"taken again": (*scene).giveBackAndRetake,
-		"replaced":    func(s *scene) { s.Own([]storage.Ownership{{Shard: 0, Fence: 2}}, 0, 0) },
+		"replaced":    func(s *scene) { s.Own([]eventstore.Ownership{{Shard: 0, Fence: 2}}, 0, 0) },
 	} {
 		play(t, name, func(s *scene) {
 			s.releaseKey(2)
 			p, r := s.plan(), s.Resumable()
 			change(s)
-			s.Accept(p, storage.ReadResult{Items: s.fresh(1)}, nil)
-			s.AcceptDue(p, []storage.Item{item(7, "", "t")}, nil)
+			s.Accept(p, eventstore.ReadResult{Items: s.fresh(1)}, nil)
+			s.AcceptDue(p, []eventstore.Item{item(7, "", "t")}, nil)
 			s.AcceptResumed(r, ofKey(2), nil, time.Now())
 			s.want("in flight", s.Figures().InFlight, 0)
 			s.want("keys to read", len(s.Resumable().Keys), 0)
@@ -166,8 +167,8 @@ func TestAShardIsReleasedOnceItsAttemptsAreSettled(t *testing.T) {
 		released := s.Released()
 		s.want("released", len(released), 1)
 
-		s.Own([]storage.Ownership{{Shard: 0, Fence: 2}}, 0, 0)
-		s.Disown(append(released, storage.Ownership{Shard: 7}))
+		s.Own([]eventstore.Ownership{{Shard: 0, Fence: 2}}, 0, 0)
+		s.Disown(append(released, eventstore.Ownership{Shard: 7}))
 		s.want("shards after it was taken again", s.Kept(), "[0]")
 		s.Disown(s.Owned())
 		s.want("shards", s.Kept(), "[]")
@@ -210,11 +211,11 @@ func TestManyDueEventsAreFoundByARewindOnceTheBrokerWorks(t *testing.T) {
 func TestASweepPassesAHeldKeysHeadOnlyIfItIsDue(t *testing.T) {
 	head := notDue(item(1, "a", "t"))
 	for name, test := range map[string]struct {
-		read []storage.Item
+		read []eventstore.Item
 		want string
 	}{
 		"it is due":      {ofKey(1, 2), "[1 2]"},
-		"it still waits": {append([]storage.Item{head}, ofKey(2)...), "[]"},
+		"it still waits": {append([]eventstore.Item{head}, ofKey(2)...), "[]"},
 		"it is not read": {ofKey(2), "[]"},
 	} {
 		play(t, name, func(s *scene) {
@@ -257,8 +258,8 @@ func TestTheLedgerIsIdleOnlyIfNothingCanBeDone(t *testing.T) {
 }
 
 func TestEventsAreSettledAtOnceIfOtherWorkWaitsForThem(t *testing.T) {
-	publish := func(s *scene, items []storage.Item, charged map[int64]bool) {
-		s.Accept(s.plan(), storage.ReadResult{Items: items}, charged)
+	publish := func(s *scene, items []eventstore.Item, charged map[int64]bool) {
+		s.Accept(s.plan(), eventstore.ReadResult{Items: items}, charged)
 		for range items {
 			s.end(s.begin(), acknowledged)
 		}

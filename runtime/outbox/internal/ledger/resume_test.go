@@ -5,13 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // releaseKey holds the key a behind event 1, skips the given events, and publishes event 1.
 func (s *scene) releaseKey(skipped ...int64) {
 	s.Helper()
-	s.read(append([]storage.Item{notDue(item(1, "a", "t"))}, ofKey(skipped...)...)...)
+	s.read(append([]eventstore.Item{notDue(item(1, "a", "t"))}, ofKey(skipped...)...)...)
 	s.readDue(ofKey(1)...)
 	s.try(acknowledged)
 }
@@ -50,14 +51,14 @@ func TestAKeyIsResumedFromItsEarliestSkippedEvent(t *testing.T) {
 }
 
 func TestEachEventOfAReadOfKeysGoesToItsOwnKey(t *testing.T) {
-	for name, second := range map[string]storage.Item{
+	for name, second := range map[string]eventstore.Item{
 		"two keys": item(3, "b", "t"),
 		"one key in two shards": {
 			Message: item(3, "a", "t").Message, Position: storage.Position{Shard: 1, Seq: 3},
 		},
 	} {
 		play(t, name, func(s *scene) {
-			s.Own([]storage.Ownership{{Shard: 1}}, 0, 0)
+			s.Own([]eventstore.Ownership{{Shard: 1}}, 0, 0)
 			s.releaseKey(2)
 			successor := second
 			successor.Seq++
@@ -73,7 +74,7 @@ func TestEachEventOfAReadOfKeysGoesToItsOwnKey(t *testing.T) {
 
 func TestAResumedKeyThatIsHeldAgainRemembersItsSuccessors(t *testing.T) {
 	for name, test := range map[string]struct {
-		successors []storage.Item
+		successors []eventstore.Item
 		want       string
 	}{
 		"none": {nil, "[]"},
@@ -81,7 +82,7 @@ func TestAResumedKeyThatIsHeldAgainRemembersItsSuccessors(t *testing.T) {
 	} {
 		play(t, name, func(s *scene) {
 			s.releaseKey(2, 3)
-			items := append([]storage.Item{notDue(item(2, "a", "t"))}, test.successors...)
+			items := append([]eventstore.Item{notDue(item(2, "a", "t"))}, test.successors...)
 			s.AcceptResumed(s.Resumable(), items, nil, time.Now())
 			s.want("reads while it is held", s.keyReads(), "[]")
 			s.readDue(ofKey(2)...)

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // scene plays the reader, the workers and the settler of a ledger, one step at a time and in
@@ -24,7 +24,7 @@ func play(t *testing.T, name string, script func(*scene)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := &scene{T: t, Ledger: New(testConfig), lastSeq: 100}
-			s.Own([]storage.Ownership{{Shard: 0}}, 0, 0)
+			s.Own([]eventstore.Ownership{{Shard: 0}}, 0, 0)
 			script(s)
 		})
 	})
@@ -55,7 +55,7 @@ func (s *scene) pass(d time.Duration) {
 }
 
 // fresh returns n new events of topic t, each with a key of its own.
-func (s *scene) fresh(n int) (items []storage.Item) {
+func (s *scene) fresh(n int) (items []eventstore.Item) {
 	for range n {
 		s.lastSeq++
 		items = append(items, item(s.lastSeq, fmt.Sprint("key ", s.lastSeq), "t"))
@@ -64,7 +64,7 @@ func (s *scene) fresh(n int) (items []storage.Item) {
 }
 
 // ofKey returns events of topic t with the key a.
-func ofKey(seqs ...int64) (items []storage.Item) {
+func ofKey(seqs ...int64) (items []eventstore.Item) {
 	for _, seq := range seqs {
 		items = append(items, item(seq, "a", "t"))
 	}
@@ -72,7 +72,7 @@ func ofKey(seqs ...int64) (items []storage.Item) {
 }
 
 // notDue returns i as an event that waits for its retry.
-func notDue(i storage.Item) storage.Item {
+func notDue(i eventstore.Item) eventstore.Item {
 	i.NotDue = true
 	return i
 }
@@ -86,12 +86,12 @@ func (s *scene) plan() Plan {
 	return p
 }
 
-func (s *scene) read(items ...storage.Item) {
+func (s *scene) read(items ...eventstore.Item) {
 	s.Helper()
-	s.Accept(s.plan(), storage.ReadResult{Items: items}, nil)
+	s.Accept(s.plan(), eventstore.ReadResult{Items: items}, nil)
 }
 
-func (s *scene) readDue(items ...storage.Item) (accepted int) {
+func (s *scene) readDue(items ...eventstore.Item) (accepted int) {
 	s.Helper()
 	return s.AcceptDue(s.plan(), items, nil)
 }
@@ -128,7 +128,7 @@ func (s *scene) prove() {
 }
 
 // openBreaker makes new events of topic t fail until its breaker opens, and returns those events.
-func (s *scene) openBreaker(o Outcome) []storage.Item {
+func (s *scene) openBreaker(o Outcome) []eventstore.Item {
 	s.Helper()
 	items := s.fresh(breakerThreshold)
 	s.read(items...)
@@ -175,5 +175,5 @@ func (s *scene) rewinds() bool {
 func (s *scene) giveBackAndRetake() {
 	s.GiveBack(1)
 	s.Disown(s.Released())
-	s.Own([]storage.Ownership{{Shard: 0, Fence: 2}}, 0, 0)
+	s.Own([]eventstore.Ownership{{Shard: 0, Fence: 2}}, 0, 0)
 }

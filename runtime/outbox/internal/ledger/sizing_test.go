@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/sizing"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 var errTooLarge = errors.New("too large")
@@ -27,8 +27,8 @@ func TestEveryShardHasItsTurn(t *testing.T) {
 			p := Plan{Bytes: 1 << 20}
 			for i := range shards {
 				p.shards = append(p.shards, &shard{Shard: int32(i)})
-				p.Reads = append(p.Reads, storage.ShardRead{Shard: int32(i), Limit: limit})
-				p.Due = append(p.Due, storage.ShardRead{Shard: int32(i), Limit: idleLimit})
+				p.Reads = append(p.Reads, eventstore.ShardRead{Shard: int32(i), Limit: limit})
+				p.Due = append(p.Due, eventstore.ShardRead{Shard: int32(i), Limit: idleLimit})
 			}
 			p = z.Plan(p)
 			if len(p.Reads) == 0 || len(p.Reads) != len(p.shards) || len(p.Due) != len(p.shards) {
@@ -67,9 +67,9 @@ func TestEveryKeyHasItsTurn(t *testing.T) {
 		var z Sizing
 		asked := map[int32]int{}
 		for range sizing.MaxHalvings + 2*keys {
-			r := Resumption{Keys: make([]storage.KeyRead, keys), lanes: make([]*lane, keys)}
+			r := Resumption{Keys: make([]eventstore.KeyRead, keys), lanes: make([]*lane, keys)}
 			for i := range r.Keys {
-				r.Keys[i] = storage.KeyRead{Shard: int32(i), Limit: resumeLimit}
+				r.Keys[i] = eventstore.KeyRead{Shard: int32(i), Limit: resumeLimit}
 			}
 			r = z.Resumption(r)
 			if len(r.lanes) != len(r.Keys) || len(r.Keys) == 0 {
@@ -93,8 +93,8 @@ func TestFewerShardsAreReadOnlyOnceEachIsReadOneEventAtATime(t *testing.T) {
 	var z Sizing
 	for failures, want := range [][2]int{{4, 8}, {4, 4}, {4, 2}, {4, 1}, {2, 1}, {1, 1}} {
 		p := z.Plan(Plan{
-			shards: make([]*shard, shards), Due: make([]storage.ShardRead, shards),
-			Reads: slices.Repeat([]storage.ShardRead{{Limit: limit}}, shards),
+			shards: make([]*shard, shards), Due: make([]eventstore.ShardRead, shards),
+			Reads: slices.Repeat([]eventstore.ShardRead{{Limit: limit}}, shards),
 		})
 		if got := [2]int{len(p.Reads), p.Reads[0].Limit}; got != want {
 			t.Errorf("after %d failures: got shards and limit %v, want %v", failures, got, want)
@@ -111,7 +111,7 @@ func TestAFailureHalvesAReadOfKeys(t *testing.T) {
 	}
 
 	r := z.Resumption(Resumption{
-		Keys: slices.Repeat([]storage.KeyRead{{Limit: 8}}, 4), lanes: make([]*lane, 4),
+		Keys: slices.Repeat([]eventstore.KeyRead{{Limit: 8}}, 4), lanes: make([]*lane, 4),
 	})
 	if len(r.Keys) != 2 || r.Keys[0].Limit != 4 {
 		t.Errorf("got %v, want two keys with a limit of 4", r.Keys)

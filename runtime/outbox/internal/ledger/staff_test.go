@@ -10,14 +10,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // The model calls begin and finish itself. These tests run workers, so that a lost wake-up shows.
 
 // staffed starts workers that publish the items with the given function.
 func staffed(
-	t *testing.T, c Config, items []storage.Item, publish func(*Event) Outcome,
+	t *testing.T, c Config, items []eventstore.Item, publish func(*Event) Outcome,
 ) *Ledger {
 	l := New(c)
 	var workers sync.WaitGroup
@@ -33,9 +33,9 @@ func staffed(
 		l.Drain()
 		workers.Wait()
 	})
-	l.Own([]storage.Ownership{{Shard: 0}}, 0, 0)
+	l.Own([]eventstore.Ownership{{Shard: 0}}, 0, 0)
 	p, _ := l.Plan(time.Now())
-	l.Accept(p, storage.ReadResult{Items: items}, nil)
+	l.Accept(p, eventstore.ReadResult{Items: items}, nil)
 	return l
 }
 
@@ -67,7 +67,7 @@ func testStaff(t *testing.T, r *rand.Rand) {
 	c := testConfig
 	c.Workers = 1 << r.IntN(7)
 	topics := 1 + r.IntN(3)
-	items := make([]storage.Item, 300)
+	items := make([]eventstore.Item, 300)
 	for n := range items {
 		items[n] = item(int64(n+1), fmt.Sprint(n), fmt.Sprint("topic ", r.IntN(topics)))
 	}
@@ -109,7 +109,7 @@ func testStaff(t *testing.T, r *rand.Rand) {
 // pass on the topic, or its events stay in memory and are never read again.
 func TestBacklogContinuesAfterASlowSpell(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		items := make([]storage.Item, 300)
+		items := make([]eventstore.Item, 300)
 		for n := range items {
 			items[n] = item(int64(n+1), fmt.Sprint(n), "orders")
 		}
@@ -133,7 +133,7 @@ func TestTopicIsProbedAfterASlowReport(t *testing.T) {
 		c := testConfig
 		c.Workers = 1
 		c.Report = func(TopicChange) { time.Sleep(2 * breakerMin) }
-		items := make([]storage.Item, breakerThreshold+breakerWaiting)
+		items := make([]eventstore.Item, breakerThreshold+breakerWaiting)
 		for n := range items {
 			items[n] = item(int64(n+1), fmt.Sprint(n), "orders")
 		}
@@ -156,7 +156,7 @@ func TestKeysThatHangLeaveTrialsToOtherKeys(t *testing.T) {
 		c := testConfig
 		c.Workers = 64
 		const hanging = 7
-		var items []storage.Item
+		var items []eventstore.Item
 		for n := range int64(hanging + 1) {
 			items = append(items, item(n+1, fmt.Sprint(n), "topic"))
 		}
@@ -180,7 +180,7 @@ func TestWorkersThatReplacedOthersLeaveOnceTheTopicAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testConfig
 		c.Workers = 1
-		items := []storage.Item{item(1, "a", "slow"), item(2, "b", "quick")}
+		items := []eventstore.Item{item(1, "a", "slow"), item(2, "b", "quick")}
 		l := staffed(t, c, items, func(e *Event) Outcome {
 			if e.Topic == "slow" {
 				time.Sleep(time.Minute)

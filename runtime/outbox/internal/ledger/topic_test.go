@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // A trial runs beside a probe that hangs, because the calls of only some keys may hang.
@@ -159,12 +159,12 @@ func TestTheEventsThatWaitedLongestGetExtraProbes(t *testing.T) {
 func TestAFullTopicKeepsOnlyBetterProbes(t *testing.T) {
 	refusedBefore, interrupted := item(25, "x", "t"), item(25, "x", "t")
 	refusedBefore.Attempts, interrupted.Interrupted = 1, true
-	full := []storage.Item{
+	full := []eventstore.Item{
 		item(10, "a", "t"), item(20, "b", "t"), item(30, "c", "t"), item(40, "d", "t"),
 		item(50, "e", "t"),
 	}
 	for name, test := range map[string]struct {
-		read             storage.Item
+		read             eventstore.Item
 		ifOpen, ifSilent bool // it is kept
 	}{
 		"older than all":         {item(5, "x", "t"), true, true},
@@ -235,7 +235,7 @@ func TestAFullTopicKeepsOnlyBetterProbes(t *testing.T) {
 	play(t, "an event that was charged is not kept", func(s *scene) {
 		s.openBreaker(unreachable)
 		s.read(full...)
-		read := storage.ReadResult{Items: []storage.Item{item(60, "x", "t")}}
+		read := eventstore.ReadResult{Items: []eventstore.Item{item(60, "x", "t")}}
 		s.Accept(s.plan(), read, map[int64]bool{60: true})
 		s.want("it is kept", slices.Contains(s.inMemory(), 60), false)
 	})
@@ -285,14 +285,14 @@ func TestTrialsOfSingleCallsBringTheSweepForward(t *testing.T) {
 
 func TestAnOpenBreakerWithoutEventsIsForgotten(t *testing.T) {
 	// search lets the breaker look for an event, and has the read end as given.
-	search := func(s *scene, end storage.ReadEnd) {
+	search := func(s *scene, end eventstore.ReadEnd) {
 		s.openBreaker(unreachable)
 		s.pass(askAfter)
 		s.want("it searches before the failed events are due", s.rewinds(), false)
 		s.pass(breakerMin)
 		s.want("it searches", s.rewinds(), true)
 		s.pass(sweepPeriod) // the sweep that decides begins after the search
-		s.Accept(s.plan(), storage.ReadResult{Ends: []storage.ReadEnd{end}}, nil)
+		s.Accept(s.plan(), eventstore.ReadResult{Ends: []eventstore.ReadEnd{end}}, nil)
 		s.pass(sweepPeriod/2 - time.Second)
 		s.plan()
 		s.want("it is open soon after the sweep", s.Figures().Open, true)
@@ -300,11 +300,11 @@ func TestAnOpenBreakerWithoutEventsIsForgotten(t *testing.T) {
 		s.plan()
 	}
 	play(t, "the sweep finds nothing", func(s *scene) {
-		search(s, storage.ReadEnd{Seq: 200})
+		search(s, eventstore.ReadEnd{Seq: 200})
 		s.want("it is open", s.Figures().Open, false)
 	})
 	play(t, "the sweep has more to read", func(s *scene) {
-		search(s, storage.ReadEnd{Seq: 200, More: true})
+		search(s, eventstore.ReadEnd{Seq: 200, More: true})
 		s.want("it is open", s.Figures().Open, true)
 	})
 

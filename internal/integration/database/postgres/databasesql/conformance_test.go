@@ -13,9 +13,9 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/feature/jobtest"
 	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
-	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -79,7 +79,7 @@ func TestServersEndpointsConform(t *testing.T) {
 			w := r.create(t, serializable)
 			return storesuite.KeyDatabase[*sql.Tx]{
 				DB: w.db, Exec: execIn,
-				NewStore: func() idempotency.Store[*sql.Tx] { return w.connect(3).store },
+				NewStore: func() storage.Store { return w.connect(3).store },
 			}
 		})
 	}, direct, bun)

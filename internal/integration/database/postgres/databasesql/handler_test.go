@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 var errRefused = errors.New("refused")

@@ -15,9 +15,11 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
 	plain "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
@@ -157,17 +159,17 @@ func TestListenerHearsOtherProcesses(t *testing.T) {
 		w := r.create(t)
 		ctx, cancel := context.WithTimeout(t.Context(), eventually.Patience)
 		defer cancel()
-		p := storage.ListenParams{Ring: cancel, Ready: sync.OnceFunc(func() {
-			_, err := w.connect(1).store.Notify(ctx, storage.NotifyParams{})
+		p := eventstore.ListenParams{Ring: cancel, Ready: sync.OnceFunc(func() {
+			_, err := parts.Of(w.connect(1).store).Notify(ctx, eventstore.NotifyParams{})
 			w.must(err)
 		})}
-		_, err := w.store.Listen(ctx, p)
+		_, err := parts.Of(w.store).Listen(ctx, p)
 		if r.driver != "pgx" {
 			if !strings.Contains(fmt.Sprint(err), "SetListenURL") {
 				t.Errorf("got %v, want advice", err)
 			}
 			w.store.SetListenURL(w.url)
-			_, err = w.store.Listen(ctx, p)
+			_, err = parts.Of(w.store).Listen(ctx, p)
 		}
 		if ctx.Err() != context.Canceled || w.db.Stats().InUse != 0 {
 			t.Errorf("got %v with %d connections in use, want a wake-up", err, w.db.Stats().InUse)
@@ -189,7 +191,7 @@ func TestStoreRecoversFromSilentConnections(t *testing.T) {
 		list := func(limit time.Duration) error {
 			ctx, cancel := context.WithTimeout(t.Context(), limit)
 			defer cancel()
-			_, err := store.ListShards(ctx, storage.ListShardsParams{})
+			_, err := parts.Of(store).ListShards(ctx, eventstore.ListShardsParams{})
 			return err
 		}
 		w.must(list(time.Minute))

@@ -8,12 +8,13 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 )
 
 func TestTransactKeepsTheDefaultLevelAndRingsAtTheEnd(t *testing.T) {
 	each(t, func(t *testing.T, r route) {
 		w := r.create(t, serializable)
-		rings, stop := w.store.Doorbell().Wait()
+		rings, stop := parts.Of(w.store).Doorbell.Wait()
 		defer stop()
 		for _, want := range []error{errors.New("declined"), nil} {
 			var level string

@@ -7,19 +7,25 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // lateCommit is a store whose first read is preceded by a call, so that none of the relay's own
 // commits lie between the two.
 type lateCommit struct {
-	storage.Store
+	*storetest.Store
 	commit func()
 }
 
-func (s lateCommit) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
+func (s lateCommit) Parts() storage.Parts { return s.ReplacedBy(s) }
+
+func (s lateCommit) Read(
+	ctx context.Context, p eventstore.ReadParams,
+) (eventstore.ReadResult, error) {
 	s.commit()
 	return s.Store.Read(ctx, p)
 }
@@ -60,7 +66,7 @@ func (w *world) checkFlush(c client) {
 		return nil
 	})
 
-	relay, err := outbox.NewRelay(lateCommit{c.store, commit}, publish,
+	relay, err := outbox.NewRelay(lateCommit{storetest.Of(c.store), commit}, publish,
 		outbox.Config{Lease: eventually.Patience})
 	must(w.T, err)
 	_, err = relay.RunOnce(w.Context())

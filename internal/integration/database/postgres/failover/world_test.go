@@ -24,6 +24,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
@@ -151,7 +152,7 @@ type fullStore[Tx any] interface {
 	service.Store
 	jobs.Store
 	inbox.Store[Tx]
-	idempotency.Store[Tx]
+	storage.Store
 	Transact(context.Context, func(Tx) error) error
 }
 

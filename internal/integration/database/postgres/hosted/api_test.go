@@ -18,10 +18,12 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	pgsql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
@@ -39,7 +41,8 @@ func withPublicAPI(t *testing.T, driver string) (db *sql.DB, url string) {
 }
 
 func join(t *testing.T, store storage.Store) error {
-	_, err := store.Join(t.Context(), storage.JoinParams{Relay: uuid.New(), Lease: time.Minute})
+	_, err := parts.Of(store).Join(t.Context(),
+		eventstore.JoinParams{Relay: uuid.New(), Lease: time.Minute})
 	return err
 }
 
@@ -70,7 +73,7 @@ func TestRoleOfAPublicAPIKeepsOnlyTheRightsToEnqueue(t *testing.T) {
 		exec(t, db, "CREATE TABLE own ();"+fixtures.Schema("postgresql/databasesql"))
 		store := pgsql.NewStore(db)
 		must(t, join(t, store))
-		_, err := store.Maintain(t.Context(), storage.MaintainParams{}) // creates partitions
+		_, err := parts.Of(store).Maintain(t.Context(), eventstore.MaintainParams{}) // creates partitions
 		must(t, err)
 
 		var left string

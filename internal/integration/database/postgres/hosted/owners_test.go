@@ -12,7 +12,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
@@ -39,7 +40,7 @@ func TestPartitionsOutliveTheLoginThatCreatedThem(t *testing.T) {
 	}
 
 	// An older relay left the partitions to its login, and a migration can leave a table.
-	_, err = store.Maintain(t.Context(), storage.MaintainParams{})
+	_, err = parts.Of(store).Maintain(t.Context(), eventstore.MaintainParams{})
 	must(t, err)
 	exec(t, admin, "ALTER TABLE outbox_dead OWNER TO "+login)
 	verify := func() string { // Its exit code is 1, because the service's own tables are missing.

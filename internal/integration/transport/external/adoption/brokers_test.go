@@ -15,7 +15,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -113,7 +112,7 @@ func openNATS(t *testing.T) broker {
 	check(t, err)
 	b.subscriber = func(h inbox.Handler) (subscriber, error) {
 		partitions := 1 // as external events with keys require
-		if slices.Contains(h.(inboxstore.Maintained).Config().Topics, "acme.orders") {
+		if slices.Contains(h.(inbox.Maintained).Config().Topics, "acme.orders") {
 			partitions = 2
 		}
 		return outboxnats.NewOrderedSubscriber(t.Context(), js, h, outboxnats.OrderedConfig{

@@ -18,7 +18,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/integration/transport/external/adoption/events"
 	"github.com/outboxgen/outboxgen/internal/integration/transport/external/adoption/events/warehouse"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -93,7 +93,7 @@ func stock(id string, count int) record {
 func (w *world) publishAs(source, name string, id outbox.ID, wire outbox.Wire, r record) {
 	check(w.t, w.publisher.Publish(w.t.Context(), &outbox.Message{
 		ID: id, Source: source, Type: name, Version: 1, Topic: r.topic, Key: r.key, Wire: wire,
-		Payload: []byte(r.body), ContentType: storage.ContentType, CreatedAt: time.Now(),
+		Payload: []byte(r.body), ContentType: eventstore.ContentType, CreatedAt: time.Now(),
 	}))
 }
 

@@ -24,11 +24,12 @@ import (
 	liteevents "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
@@ -116,7 +117,8 @@ func consume[Tx any](t *testing.T, b broker, store inbox.Store[Tx]) {
 	if want := []string{"1", "2", "4", `"last"`, "new topic"}; !slices.Equal(applied, want) {
 		t.Errorf("applied %q, want %q", applied, want)
 	}
-	dead, err := store.ListDeadMessages(t.Context(), inboxstore.ListDeadMessagesParams{Limit: 10})
+	dead, err := parts.Of(store).Inbox.ListDeadMessages(t.Context(),
+		inboxstore.ListDeadMessagesParams{Limit: 10})
 	if err != nil || len(dead.Messages) != 2 {
 		t.Errorf("got dead messages %v, %v, want 2", dead.Messages, err)
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // table is an outbox in which the event at seq belongs to the transaction owner[seq].
@@ -74,12 +74,12 @@ func TestWatermarkPassesLargeTransactionsAndReportsEveryCommit(t *testing.T) {
 			db.owner[first[tx]] = tx
 		}
 		db.committed[0] = true
-		var r storage.WatermarkResult
+		var r eventstore.WatermarkResult
 		call := func(pause time.Duration, key string) {
 			db.now, db.examined = db.now.Add(pause), 0
-			read := &storage.ReadResult{Items: []storage.Item{{Key: key}}}
+			read := &eventstore.ReadResult{Items: []eventstore.Item{{Key: key}}}
 			r, _ = db.source().
-				Watermark(t.Context(), storage.WatermarkParams{State: r.State, Read: read})
+				Watermark(t.Context(), eventstore.WatermarkParams{State: r.State, Read: read})
 		}
 		for range 4 {
 			call(time.Second, "other")

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 // with returns the settings of a suitable MySQL server, with one variable changed.
@@ -28,23 +28,23 @@ func TestEachValueOfASettingIsAcceptedOrRefused(t *testing.T) {
 		reason                  error
 	}{
 		{"version", "8.0.19 8.0.40-log 8.4.0 9.1.0 10.11.0-MariaDB 11.4.5-MariaDB-log",
-			"5.7.44 8.0.18 10.6.21-MariaDB 10.10.7-MariaDB unknown", storage.ErrUnusable},
-		{"version", "", "8.0.40-TiDB-v8.5.0 8.0.40-Vitess", storage.ErrImitation},
-		{"wsrep_on", "OFF", "ON", storage.ErrUnusable},
-		{"group_replication_single_primary_mode", "ON", "OFF", storage.ErrUnusable},
-		{"auto_increment_increment", "1", "2 10", storage.ErrUnusable},
-		{"transaction_isolation", isolated, "READ-UNCOMMITTED", storage.ErrUnusable},
-		{"tx_isolation", isolated, "READ-UNCOMMITTED", storage.ErrUnusable},
-		{"autocommit", "ON", "OFF", storage.ErrUnusable},
-		{"completion_type", "NO_CHAIN", "CHAIN RELEASE", storage.ErrUnusable},
+			"5.7.44 8.0.18 10.6.21-MariaDB 10.10.7-MariaDB unknown", eventstore.ErrUnusable},
+		{"version", "", "8.0.40-TiDB-v8.5.0 8.0.40-Vitess", eventstore.ErrImitation},
+		{"wsrep_on", "OFF", "ON", eventstore.ErrUnusable},
+		{"group_replication_single_primary_mode", "ON", "OFF", eventstore.ErrUnusable},
+		{"auto_increment_increment", "1", "2 10", eventstore.ErrUnusable},
+		{"transaction_isolation", isolated, "READ-UNCOMMITTED", eventstore.ErrUnusable},
+		{"tx_isolation", isolated, "READ-UNCOMMITTED", eventstore.ErrUnusable},
+		{"autocommit", "ON", "OFF", eventstore.ErrUnusable},
+		{"completion_type", "NO_CHAIN", "CHAIN RELEASE", eventstore.ErrUnusable},
 		{"sql_mode", "STRICT_TRANS_TABLES ANSI_QUOTES,NO_BACKSLASH_ESCAPES",
 			"ORACLE ANSI_QUOTES,ORACLE,NO_KEY_OPTIONS ANSI_QUOTES,EMPTY_STRING_IS_NULL",
-			storage.ErrUnusable},
-		{"sql_safe_updates", "OFF", "ON", storage.ErrUnusable},
-		{"sql_select_limit", "18446744073709551615", "1000", storage.ErrUnusable},
-		{"unique_checks", "ON", "OFF", storage.ErrUnusable},
-		{"binlog_format", "ROW MIXED", "STATEMENT", storage.ErrUnusable},
-		{"character_set_connection", "utf8mb4", "utf8mb3 latin1", storage.ErrUnusable},
+			eventstore.ErrUnusable},
+		{"sql_safe_updates", "OFF", "ON", eventstore.ErrUnusable},
+		{"sql_select_limit", "18446744073709551615", "1000", eventstore.ErrUnusable},
+		{"unique_checks", "ON", "OFF", eventstore.ErrUnusable},
+		{"binlog_format", "ROW MIXED", "STATEMENT", eventstore.ErrUnusable},
+		{"character_set_connection", "utf8mb4", "utf8mb3 latin1", eventstore.ErrUnusable},
 		{"read_only", "OFF", "ON NO_LOCK NO_LOCK_NO_ADMIN", handlertx.ErrReadOnly},
 		{"innodb_read_only", "OFF", "ON", handlertx.ErrReadOnly},
 		{"transaction_read_only", "OFF", "ON", handlertx.ErrReadOnly},

@@ -49,5 +49,5 @@ func (s *Store) DeclaredHandlers() binding.Set { return Handlers{}.Bind(s) }
 func (s *Store) Use(
 	middleware func(ctx context.Context, tx pgx.Tx, next func(context.Context) error) error,
 ) {
-	binding.Use(s.Doorbell(), middleware)
+	s.ready().Use(middleware)
 }

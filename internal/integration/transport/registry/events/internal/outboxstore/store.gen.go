@@ -5,14 +5,13 @@ package outboxstore
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/integration/transport/registry/events/internal/outboxstore/handshake"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/store"
 	"github.com/outboxgen/outboxgen/runtime/store/pgstore"
 )
 
@@ -21,15 +20,15 @@ const _ = handshake.Supported
 
 const shardCount = 4
 
-var catalogue = pgstore.NewCatalogue(pgstore.Settings{
+var catalogue = pgstore.NewCatalogue(store.Settings{
 	Service:       "acme/shop",
 	Shards:        shardCount,
 	Retention:     time.Duration(0),
 	DeadRetention: time.Duration(0),
 	HasConsumers:  true,
-	Tables: pgstore.Tables{
+	Tables: store.Tables{
 		Migrations: "migrations",
-		Versions: []storage.Version{
+		Versions: []store.Version{
 			{Feature: "outbox", Version: 6},
 			{Feature: "inbox", Version: 4},
 		},
@@ -58,55 +57,45 @@ var Consumers int
 // Tx is the driver's transaction.
 type Tx = pgx.Tx
 
-// Store has the parts of the runtime's store that the catalogue uses.
-type Store struct {
-	*pgstore.Outbox[Tx]
-	pgstore.Inbox[Tx]
-	once sync.Once
+// Store is the runtime's store.
+type Store = store.Store[Tx]
+
+// New returns the store on pool for a generated value.
+func New(pool *pgxpool.Pool, generated any) Store {
+	return pgstore.NewPgx(catalogue, pool, Consumers, generated)
 }
 
-// Init prepares s to use pool.
-func Init(s *Store, pool *pgxpool.Pool) {
-	s.once.Do(func() { s.attach(pgstore.NewPgx(catalogue, pool, Consumers)) })
+// Detached returns a store without a pool, which works only in its callers' transactions.
+func Detached(generated any) Store {
+	return pgstore.DetachedPgx(catalogue, generated)
 }
-
-func (s *Store) attach(o *pgstore.Outbox[Tx]) {
-	s.Outbox = o
-	s.Inbox.Outbox = o
-}
-
-// ready prepares a zero Store, which has no pool, to work in its callers' transactions.
-func (s *Store) ready() *Store {
-	s.once.Do(func() { s.attach(pgstore.DetachedPgx(catalogue)) })
-	return s
-}
-
-// Doorbell is what the runtime first asks of a store.
-func (s *Store) Doorbell() *storage.Doorbell { return s.ready().Outbox.Doorbell() }
 
 // Enqueue inserts events in tx and wakes the relay.
-func Enqueue[E outbox.Event](ctx context.Context, s *Store, tx Tx, all []E) ([]outbox.ID, error) {
-	return outbox.Insert(ctx, s.ready().InsertEvents, tx, shardCount, all)
+func Enqueue[E outbox.Event](ctx context.Context, s Store, tx Tx, all []E) ([]outbox.ID, error) {
+	return store.Enqueue(ctx, s.In(tx), shardCount, all)
 }
 
 // EnqueueVersions inserts versions of one fact in tx and wakes the relay.
 func EnqueueVersions[E outbox.Event](
-	ctx context.Context, s *Store, tx Tx, versions []E, opts []outbox.EnqueueOption,
+	ctx context.Context, s Store, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return outbox.InsertVersions(ctx, s.ready().InsertEvents, tx, shardCount, versions, opts)
+	return store.EnqueueVersions(ctx, s.In(tx), shardCount, versions, opts)
 }
 
 // QueueVersions adds versions of one fact to batch and wakes the relay.
 func QueueVersions[E outbox.Event](
-	ctx context.Context, s *Store, batch *pgx.Batch, versions []E, opts []outbox.EnqueueOption,
+	ctx context.Context, s Store, batch *pgx.Batch, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	queue := pgstore.Queue(s.ready().Outbox)
-	return outbox.InsertVersions(ctx, queue, batch, shardCount, versions, opts)
+	queue := pgstore.Queue(catalogue, s, batch)
+	return store.EnqueueVersions(ctx, queue, shardCount, versions, opts)
 }
+
+// inHandlers serves the transactions of handlers, which do not identify their store.
+var inHandlers = Detached(nil)
 
 // Emit inserts versions of one fact in a handler's transaction, whose end wakes the relay.
 func Emit[E outbox.Event](
 	ctx context.Context, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return EnqueueVersions(ctx, new(Store), tx, versions, opts)
+	return EnqueueVersions(ctx, inHandlers, tx, versions, opts)
 }

@@ -4,16 +4,18 @@ package outboxstore
 
 import (
 	"context"
+	"database/sql"
 
-	"github.com/outboxgen/outboxgen/runtime/store/sqlitestore"
+	"github.com/outboxgen/outboxgen/runtime/store"
 )
 
 // Migrate creates or upgrades outboxgen's tables.
-func (s *Store) Migrate(ctx context.Context) error {
-	return s.ApplyMigrations(ctx, s.pool, migrations)
+func Migrate(ctx context.Context, s Store) error {
+	pool, _ := s.Parts().Pool.(*sql.DB)
+	return s.Untyped().ApplyMigrations(ctx, pool, migrations)
 }
 
-var migrations = []sqlitestore.Migration{
+var migrations = []store.Migration{
 	{Feature: "outbox", Version: 1, SQL: `
 -- Creates the outbox. Your service stores each event here, in the same transaction as its own data,
 -- and the relay publishes the event once that transaction has committed.

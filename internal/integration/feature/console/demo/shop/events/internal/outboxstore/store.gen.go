@@ -6,14 +6,12 @@ package outboxstore
 import (
 	"context"
 	"database/sql"
-	"sync"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/demo/shop/events/internal/outboxstore/handshake"
-	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/store"
 	"github.com/outboxgen/outboxgen/runtime/store/sqlitestore"
 )
 
@@ -22,16 +20,17 @@ const _ = handshake.Supported
 
 const shardCount = 64
 
-var catalogue = sqlitestore.NewCatalogue(sqlitestore.Settings{
+var catalogue = sqlitestore.NewCatalogue(store.Settings{
 	Service:       "shop/demo",
 	Shards:        shardCount,
 	Retention:     24 * time.Hour,
 	DeadRetention: time.Duration(0),
 	HasConsumers:  true,
 	HasJobs:       true,
-	Tables: sqlitestore.Tables{
+	IsErasable:    true,
+	Tables: store.Tables{
 		Migrations: "",
-		Versions: []storage.Version{
+		Versions: []store.Version{
 			{Feature: "outbox", Version: 4},
 			{Feature: "inbox", Version: 4},
 			{Feature: "retention", Version: 2},
@@ -50,68 +49,51 @@ var catalogue = sqlitestore.NewCatalogue(sqlitestore.Settings{
 // Tx is the driver's transaction.
 type Tx = *sql.Tx
 
-// Store has the parts of the runtime's store that the catalogue uses.
-type Store struct {
-	*sqlitestore.Outbox[Tx]
-	sqlitestore.Eraser[Tx]
-	sqlitestore.Inbox[Tx]
-	sqlitestore.Jobs[Tx]
-	pool *sql.DB
-	once sync.Once
+// Store is the runtime's store.
+type Store = store.Store[Tx]
+
+// New returns the store on pool for a generated value.
+func New(pool *sql.DB, generated any) Store {
+	return sqlitestore.New(catalogue, pool, generated)
 }
 
-// Init prepares s to use pool.
-func Init(s *Store, pool *sql.DB) {
-	s.once.Do(func() { s.attach(sqlitestore.New(catalogue, pool)) })
-	s.pool = pool
+// Detached returns a store without a pool, which works only in its callers' transactions.
+func Detached(generated any) Store {
+	return sqlitestore.Detached(catalogue, generated)
 }
-
-func (s *Store) attach(o *sqlitestore.Outbox[Tx]) {
-	s.Outbox = o
-	s.Eraser.Outbox = o
-	s.Inbox.Outbox = o
-	s.Jobs.Outbox = o
-	s.Eraser.DiscardHeld = inbox.DiscardHeld[Tx]
-}
-
-// ready prepares a zero Store, which has no pool, to work in its callers' transactions.
-func (s *Store) ready() *Store {
-	s.once.Do(func() { s.attach(sqlitestore.Detached(catalogue)) })
-	return s
-}
-
-// Doorbell is what the runtime first asks of a store.
-func (s *Store) Doorbell() *storage.Doorbell { return s.ready().Outbox.Doorbell() }
 
 // Enqueue inserts events in tx and wakes the relay.
-func Enqueue[E outbox.Event](ctx context.Context, s *Store, tx Tx, all []E) ([]outbox.ID, error) {
-	return outbox.Insert(ctx, s.ready().InsertEvents, tx, shardCount, all)
+func Enqueue[E outbox.Event](ctx context.Context, s Store, tx Tx, all []E) ([]outbox.ID, error) {
+	return store.Enqueue(ctx, s.In(tx), shardCount, all)
 }
 
 // EnqueueVersions inserts versions of one fact in tx and wakes the relay.
 func EnqueueVersions[E outbox.Event](
-	ctx context.Context, s *Store, tx Tx, versions []E, opts []outbox.EnqueueOption,
+	ctx context.Context, s Store, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return outbox.InsertVersions(ctx, s.ready().InsertEvents, tx, shardCount, versions, opts)
+	return store.EnqueueVersions(ctx, s.In(tx), shardCount, versions, opts)
 }
+
+// inHandlers serves the transactions of handlers, which do not identify their store.
+var inHandlers = Detached(nil)
 
 // Emit inserts versions of one fact in a handler's transaction, whose end wakes the relay.
 func Emit[E outbox.Event](
 	ctx context.Context, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return EnqueueVersions(ctx, new(Store), tx, versions, opts)
+	return EnqueueVersions(ctx, inHandlers, tx, versions, opts)
 }
 
 // EmitJob inserts a job in a handler's transaction, whose end wakes the runners.
 func EmitJob(ctx context.Context, tx Tx, args jobs.Args, opts ...jobs.Option) (jobs.Ref, error) {
-	return jobs.Enqueue(ctx, new(Store).ready(), tx, args, opts...)
+	return jobs.Enqueue(ctx, inHandlers.Parts(), tx, args, opts...)
 }
 
 // These describe an event or job to package erase.
 type (
-	Erasable = storage.Erasable
-	Subject  = storage.Subject
+	Erasable = store.Erasable
+	Subject  = store.Subject
 )
 
 // AddErasable is called by each event and job during initialisation, so that branches merge.
-func AddErasable(e Erasable) { sqlitestore.AddErasable(catalogue, e) }
+func AddErasable(e Erasable) { catalogue.AddErasable(e) }

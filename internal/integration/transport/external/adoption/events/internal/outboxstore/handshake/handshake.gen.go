@@ -9,4 +9,4 @@ import (
 
 // If the next line does not compile, this code and the runtime come from different releases of
 // outboxgen. Regenerate the code: run "go generate ./...".
-const Supported = outbox.SupportsGenerated10
+const Supported = outbox.SupportsGenerated11
