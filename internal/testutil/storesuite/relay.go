@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
@@ -105,6 +106,8 @@ func number(m *outbox.Message) int64 {
 	}
 	return e.N
 }
+
+func storedNumber(m storage.Message) int64 { return number(new(consumerstore.MessageOf(m))) }
 
 // ordered fails unless each key's events have been published with ascending numbers; those
 // published before may be repeated.
@@ -299,6 +302,3 @@ func testRolledBack(w *world) {
 	isRolledBack := func(i eventstore.Item) bool { return i.Key == "never" }
 	w.equal("the rolled back event is pending", slices.ContainsFunc(w.all(), isRolledBack), false)
 }
-package storesuite
-
-func storedNumber(m storage.Message) int { return number(new(consumerstore.MessageOf(m))) }
