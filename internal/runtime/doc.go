@@ -1,36 +1,59 @@
-// Package internal has no code. It is a map of the packages below it, grouped by purpose.
+// Package internal has no code. It is a map of the runtime's private packages, grouped by purpose.
 //
-// The packages in the directory upper may import inbox, jobs and idempotency. Most of the others
-// lie below those three; internal/archtest/layers_test.go has the layers. The types that a store
-// exchanges with the runtime are in the top-level directory internal/runtime/store.
+// internal/archtest/layers_test.go says which of them may import which, and
+// docs/internals/architecture.md says how they work together.
+//
+// # What a store does
+//
+//   - store embeds the SQL of the three engines for the generator.
+//   - store/parts has the one value, with typed parts, through which the runtime uses a store.
+//   - store/eventstore declares the part for the relay and the operators' commands.
+//   - store/consumerstore declares the part for inboxes.
+//   - store/jobstore declares the part for jobs.
+//   - store/keystore declares the part for idempotent endpoints.
+//   - store/erasestore declares the part for erasure.
+//   - store/reconcilestore declares the part for reconciliation.
+//   - store/memstore is the outbox in memory that package outboxtest offers.
+//   - store/meminbox is an inbox store in memory, for tests.
+//
+// # What the engines share
+//
+//   - store/sqlstore implements the parts, and lists what an engine must supply.
+//   - store/portable has the operations that MySQL and SQLite share.
+//   - store/query has the generated parameters and rows of the shared queries.
+//   - store/convert turns the runtime's values into a driver's, and back.
+//   - store/tables has the names of tables and locks, which the generator needs too.
+//   - store/overflow lends a connection beyond the pool's limit.
+//   - store/migrator applies the migrations of a store that has no migration tool.
+//
+// # The engines
+//
+//   - store/postgres is the engine for PostgreSQL, on both drivers.
+//   - store/postgres/queries has its SQL, and the Go that is generated from it.
+//   - store/postgres/pgxtx handles connections and transactions on pgx.
+//   - store/postgres/pgsql does the same on database/sql.
+//   - store/postgres/pgsession isolates handlers that share a transaction.
+//   - store/postgres/pgcatalog examines a store's tables in the server's own catalogue.
+//   - store/postgres/replication holds back rows that a crash or a failover can still undo.
+//   - store/postgres/pgxwait sends the statements on pgx that wait for a synchronous standby.
+//   - store/postgres/xid computes the watermark from transaction snapshots.
+//   - store/mysql is the engine for MySQL and MariaDB.
+//   - store/mysql/queries has its SQL, and the Go that is generated from it.
+//   - store/mysql/innodb handles its connections and transactions.
+//   - store/mysql/mysqlwatch shows a connection's statements to the store.
+//   - store/mysql/autoinc computes the watermark from AUTO_INCREMENT.
+//   - store/sqlite is the engine for SQLite.
+//   - store/sqlite/queries has its SQL, and the Go that is generated from it.
+//   - store/sqlite/sqlitetx handles its connections and its one writer.
 //
 // # Transactions and connections
 //
 //   - handlertx runs the transactions of consumers, jobs and endpoints.
 //   - enclosing carries a handler's transaction in its context.
+//   - fault decides whether a failure uses one of the attempts of a message or a job.
+//   - doorbell tells relays and job runners which shards and queues were written.
 //   - sqlconn adds hooks to the connections of database/sql.
 //   - silence leaves connections that have stopped answering.
-//
-// # Stores and their tables
-//
-//   - store explains the files of the three stores below it.
-//   - store/postgres is the store for PostgreSQL, on both drivers.
-//   - store/mysql is the store for MySQL and MariaDB.
-//   - store/sqlite is the store for SQLite.
-//   - store/share copies the files that those stores have in common.
-//   - store/adapter has the decisions that the stores have in common.
-//   - store/adapter/internal/sqlite handles SQLite's connections and its one writer.
-//   - store/pgxtx handles connections and transactions on pgx.
-//   - store/pgsql does the same for PostgreSQL on database/sql.
-//   - store/pgxwait sends the statements on pgx that wait for a synchronous standby.
-//   - store/pgsession isolates handlers that share a PostgreSQL transaction.
-//   - store/innodb handles connections and transactions on MySQL and MariaDB.
-//   - store/mysqlwatch shows a MySQL connection's statements to the store.
-//   - store/overflow lends a connection beyond the pool's limit.
-//   - store/migrator applies the migrations of a store that has no migration tool.
-//   - meminbox is an inbox store in memory, for tests.
-//   - contract says what the runtime may ask of a store.
-//   - pgcatalog examines a store's tables in PostgreSQL's own catalogue.
 //   - sizing limits reads in bytes, and makes requests smaller while they fail.
 //
 // # Messages on their way to a consumer
@@ -41,11 +64,12 @@
 //   - durability holds the topics whose events a broker would lose.
 //   - relayed connects the relay with publishers that deliver straight to consumers.
 //   - incoming turns received messages into events.
+//   - received keeps a message as the broker delivered it, so that a replay can read it again.
 //   - external has the type names of other systems' messages.
 //   - delivery holds what a transport knows about a message, for the inbox.
 //   - presence records the running processes, their events and the paused consumers.
 //   - propagation keeps the headers that follow the work in a context.
-//   - upper/pausing pauses consumers that have no broker.
+//   - pausing pauses consumers that have no broker.
 //
 // # State that workers write and operators read
 //
@@ -60,23 +84,24 @@
 //
 //   - connbudget keeps the stores' connection pools within one budget.
 //   - workshare divides workers between the stores.
-//   - upper/multistore runs the stores.
+//   - multistore runs the stores.
 //
 // # The operators' commands and the console
 //
-//   - upper/offline opens a service's stores while a command uses them.
-//   - upper/survey reads the state of a service, for status and the gauges.
-//   - upper/history follows one key through events, messages and jobs.
-//   - upper/operation selects, changes and audits rows.
-//   - upper/verify checks a database and a broker.
+//   - offline opens a service's stores while a command uses them.
+//   - survey reads the state of a service, for status and the gauges.
+//   - history follows one key through events, messages and jobs.
+//   - operation selects, changes and audits rows.
+//   - verify checks a database and a broker.
 //
 // # Configuration
 //
-//   - declaration has generated code's descriptions of jobs, endpoints and handlers.
+//   - declared reads what a catalogue declares, from its generated store or from a handler.
 //   - env carries a worker's logger, observer and shared resources, and reads no variables.
 //
 // # Helpers
 //
+//   - metric has the variables through which the runtime reports its metrics.
 //   - scrub keeps personal data out of errors and displayed payloads.
 //   - logs limits repeated log lines, and names the work to which a line belongs.
 //   - waits has the ways in which loops wait, back off and wake each other.

@@ -54,9 +54,9 @@ type Options struct {
 
 // Progress is the state of a running erasure.
 type Progress struct {
-	Pass    int // from 1
-	Table   string
-	Scanned int // rows, in all passes
+	Pass    int    // from 1
+	Table   string // the table that is being scanned
+	Scanned int    // rows, in all passes
 	Erased  int
 }
 

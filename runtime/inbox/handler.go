@@ -10,6 +10,7 @@ import (
 // message may be acknowledged; otherwise it must be redelivered. *Inbox implements Handler,
 // and can be wrapped, for example to count deliveries.
 type Handler interface {
+	// Handle applies one message, and reports what became of it.
 	Handle(ctx context.Context, m *outbox.Message) (Outcome, error)
 }
 

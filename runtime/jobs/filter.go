@@ -48,10 +48,10 @@ func (b Backlog) ByState() map[string]int {
 
 // ScheduleStatus describes the schedule of a job. Its times are in UTC.
 type ScheduleStatus struct {
-	Job        string // without its version
-	Cron, Zone string
+	Job        string    // without its version
+	Cron, Zone string    // the expression and its time zone
 	Last       time.Time // the last tick that a runner enqueued; zero if none is recorded
 	Next       time.Time // the first unhandled tick; zero until a runner has seen the schedule
-	Paused     bool
-	Overdue    bool // Next is over a minute in the past, and the schedule is not paused
+	Paused     bool      // by an operator
+	Overdue    bool      // Next is over a minute in the past, and the schedule is not paused
 }

@@ -54,7 +54,7 @@ package outbox
 //     the payloads that the read has left out, and calls the publisher, outside any transaction.
 //     Ledger.endAttempt chooses each event's verdict.
 //     If an event may have crashed a relay, its attempt is committed first, or it is not published.
-//  4. settler.settlePart passes the verdicts to the generated Store.Settle, which begins and
+//  4. settler.settlePart passes the verdicts to the store's operation Settle, which begins and
 //     commits one transaction. It removes published events, and stores retries and dead letters.
 //     PostgreSQL commits it asynchronously unless it has dead letters, so a crash can undo it.
 //  5. If that commit fails, settler.settleInParts repeats the settle, but not the publish. If the
@@ -198,8 +198,8 @@ package outbox
 //   - An enqueue in the caller's transaction wakes it before the commit, with one event id per
 //     shard. It reads after 1 ms and at doubling intervals, until it sees the ids or PollInterval
 //     has passed.
-//   - A wake-up from Doorbell.Ring names nothing. The relay reads up to eight
-//     times without pausing, since Go cannot sleep for under 1 ms, then backs off to PollInterval.
+//   - A wake-up from doorbell.Bell.RingAll names nothing. The relay reads up to eight times
+//     without pausing, since Go cannot sleep for under 1 ms, then backs off to PollInterval.
 //
 // After finding events, a relay also polls at doubling intervals, unless it is listening on
 // PostgreSQL and all were announced. After a burst of four wake-ups, and while there is more than

@@ -16,14 +16,14 @@ type ID = uuid.UUID
 
 // Message is an event with its envelope, as sent by a publisher and received by a subscriber.
 type Message struct {
-	ID          ID
-	Type        string // such as order.placed
-	Version     int32
-	Source      string // the catalogue's service: the CloudEvents source
-	Topic       string
-	Key         string // "" without a key
-	Payload     []byte
-	ContentType string
+	ID          ID                // the same in each delivery of the event
+	Type        string            // such as order.placed
+	Version     int32             // of Type, such as 1 in order.placed@1
+	Source      string            // the catalogue's service: the CloudEvents source
+	Topic       string            // as the catalogue names it
+	Key         string            // "" without a key
+	Payload     []byte            // the event's fields, encoded
+	ContentType string            // the media type of Payload
 	Headers     map[string]string // includes traceparent, if any
 	CausationID ID                // the event whose handler enqueued this one, or the zero ID
 	CreatedAt   time.Time         // when its transaction began, by the database's clock

@@ -85,7 +85,7 @@ type Store struct {
 	visiting map[*role]bool
 	rested   time.Time // when the poller may look again after a slow answer
 	paused   bool      // the poller last found a paused consumer
-	polls    int64     // see storage.PeekResult
+	polls    int64     // see eventstore.PeekResult
 	polled   bool      // they have changed, so the inboxes need a visit
 	poke     func()    // has the poller plan again
 	stale    bool      // its gauges may have changed

@@ -59,7 +59,7 @@ func relaysOf(shards []eventstore.ShardStatus) (r Relays) {
 	return r
 }
 
-// ReadBacklog is a cheaper form of ReadOutbox for the gauges, and needs a storage.Store. It fills
+// ReadBacklog is a cheaper form of ReadOutbox for the gauges. It fills
 // in only the topics' pending and dead events, with the same query as a relay's gauges.
 func (r *Reader) ReadBacklog(ctx context.Context, s *Survey) error {
 	backlog, err := r.census.Backlog(ctx, r.store.Relay, s.Limit)

@@ -24,9 +24,9 @@ type CountBacklogResult struct {
 // TopicBacklog is the part of a backlog that belongs to one topic.
 type TopicBacklog struct {
 	Topic       string
-	Pending     int // includes events awaiting a retry
-	Retrying    int // pending, and waiting for another attempt
-	Oldest      time.Duration
+	Pending     int           // includes events awaiting a retry
+	Retrying    int           // pending, and waiting for another attempt
+	Oldest      time.Duration // the age of the oldest pending event
 	DeadLetters int
 	Delayed     int
 }

@@ -10,9 +10,9 @@ import (
 type DeadLetter struct {
 	Message
 	Position
-	Attempts int32
-	Error    string
-	DiedAt   time.Time
+	Attempts int32     // the publishes that failed
+	Error    string    // of the last attempt
+	DiedAt   time.Time // when the relay gave up
 	// Replays is how many times the event was replayed before it became this dead letter.
 	Replays int32
 	// Blocking reports whether the dead letter blocks later events with the same key.

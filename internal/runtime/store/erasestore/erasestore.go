@@ -1,5 +1,5 @@
-// Package erasestore is the contract between package erase and generated code. Applications do not
-// need it. A store only runs statements; package erase makes every decision.
+// Package erasestore says what package erase needs of a database, and has the values that they
+// exchange. A store only runs statements; package erase makes every decision.
 package erasestore
 
 import (

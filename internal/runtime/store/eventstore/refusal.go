@@ -8,7 +8,7 @@ import (
 
 // This file distinguishes some of the reasons for which a store refuses its database.
 
-// These errors wrap storage.ErrUnusable, and have its text.
+// These errors wrap ErrUnusable, and have its text.
 var (
 	// ErrImitation reports a server that only imitates PostgreSQL or MySQL.
 	ErrImitation error = &reason{ErrUnusable}

@@ -1,6 +1,5 @@
-// Package jobstore is the contract between package jobs and generated code. Applications do not
-// need it, and it is outside the compatibility promise. A store only runs statements; package jobs
-// makes every decision.
+// Package jobstore says what package jobs needs of a database, and has the values that they
+// exchange. A store only runs statements; package jobs makes every decision.
 package jobstore
 
 import (

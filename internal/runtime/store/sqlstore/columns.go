@@ -32,7 +32,7 @@ func encodeHeaders(headers map[string]string) []byte {
 	return column
 }
 
-// decodeHeaders reverses EncodeHeaders. Its error does not quote the column.
+// decodeHeaders reverses encodeHeaders. Its error does not quote the column.
 func decodeHeaders(column []byte) (map[string]string, error) {
 	if column == nil {
 		return nil, nil

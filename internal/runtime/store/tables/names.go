@@ -1,9 +1,7 @@
 // Package tables holds what the generator and the runtime must agree on about a store's SQL: the
 // names of its tables and locks, and the features that change its statements.
 //
-// The packages below it hold the statements of each engine, as sqlc compiles them from
-// templates/ENGINE/queries. They are outside internal/runtime so that the tests of query plans can
-// import them.
+// The statements themselves are in the package queries of each engine.
 package tables
 
 import (

@@ -11,7 +11,7 @@
 //  5. With cancel_slow_after, if messages wait for that long and none starts, the newer half of the
 //     slow handlers is cancelled. A message that failed slowly waits ten times as long.
 //
-// New messages normally pass straight on to the pool and wait there, because the pgx adapter saves
+// New messages normally pass straight on to the pool and wait there, because package pgxtx saves
 // a round trip when it can hand a connection to a waiting transaction.
 //
 // docs/reference/handlers.md lists the limits of these rules. The remedy for each is a larger
