@@ -9,6 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 )
 
@@ -19,7 +20,7 @@ func Example() {
 	endpoint := &idempotency.Endpoint{Name: "charge.create"}
 	accountOf := func(*http.Request) string { return "account-1" }
 
-	once := idempotency.Middleware(store, endpoint, accountOf)
+	once := idempotency.Middleware(store.parts(), endpoint, accountOf)
 	handler := once(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		tx := idempotency.TxFrom[*ledger](r.Context(), endpoint)
 		tx.charges++
@@ -43,22 +44,26 @@ type ledger struct{ charges int }
 
 // ledgerStore stands in for a generated store. It serves one request at a time.
 type ledgerStore struct {
-	idempotency.BaseStore
+	keystore.Store
 	ledger
 	rows map[string]keystore.Record
-	bell eventstore.Doorbell
 }
 
-func (s *ledgerStore) Doorbell() *eventstore.Doorbell              { return &s.bell }
+func (s *ledgerStore) parts() *parts.Store {
+	return &parts.Store{
+		Instance: eventstore.NewInstance(), Keys: s, Requests: new(keystore.Requests),
+	}
+}
+
 func (s *ledgerStore) SweepKeys(context.Context, int) (int, error) { return 0, nil }
 
 func (s *ledgerStore) ReadKey(_ context.Context, id []byte) (keystore.Record, error) {
 	return s.rows[string(id)], nil
 }
 
-func (s *ledgerStore) ClaimKey(_ context.Context, p keystore.ClaimParams[*ledger]) error {
+func (s *ledgerStore) ClaimKey(_ context.Context, p keystore.ClaimParams) error {
 	tx := s.ledger
-	return p.Run(keystore.Claim[*ledger]{
+	return p.Run(keystore.Claim{
 		Record: s.rows[string(p.ID)], Tx: &tx, Locked: true,
 		Insert: func(r keystore.Record) (bool, error) {
 			r.Live = true

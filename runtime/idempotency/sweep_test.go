@@ -8,28 +8,29 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 )
 
 // sweeper is a store that can only sweep. It records the gauge.
 type sweeper struct {
-	Store[any]
-	base  BaseStore
+	keystore.Store
 	err   error
 	gauge []float64
 }
 
-func (s *sweeper) keys() *BaseStore                            { return &s.base }
 func (s *sweeper) SweepKeys(context.Context, int) (int, error) { return 0, s.err }
 
 func (s *sweeper) Observe(m metrics.Measurement) { s.gauge = append(s.gauge, m.Value) }
 
 func TestPruningIsDownAfterTwoFailedSweeps(t *testing.T) {
 	s, denied := &sweeper{}, errors.New("denied")
-	c := call[any]{store: s, settings: configure(&Endpoint{Name: "pay"},
+	store := &parts.Store{Keys: s, Requests: new(keystore.Requests)}
+	c := call{store: store, settings: configure(&Endpoint{Name: "pay"},
 		[]Option{WithObserver(s), WithLogger(slog.New(slog.DiscardHandler))})}
 	for _, s.err = range []error{nil, denied, denied, nil} {
-		s.base.lastSweep.Store(0)
+		store.Requests.LastSweep.Store(0)
 		c.sweepIfDue(t.Context())
 	}
 	if want := []float64{1, 1, 0, 1}; !slices.Equal(s.gauge, want) {
@@ -56,7 +57,7 @@ func (s *recordingSweeper) SweepRecentKeys(context.Context, time.Duration, int) 
 
 func TestRequestsSweepFromTheStartOnlyOnceAMinuteOrForABacklog(t *testing.T) {
 	s := &recordingSweeper{deleted: sweepChunk}
-	c := call[any]{store: s}
+	c := call{store: &parts.Store{Keys: s, RecentKeys: s, Requests: new(keystore.Requests)}}
 	for _, second := range []int64{1000, 1001, 1002, 1060, 1061, 1062} {
 		if err := errors.Join(c.sweepChunk(t.Context(), second)); err != nil {
 			t.Fatal(err)

@@ -9,9 +9,11 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/meminbox"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // A broker delivers a message twice, and its effect happens once. With generated code, write
@@ -52,8 +54,14 @@ type warehouse struct {
 
 // warehouseStore stands in for a generated store. It runs one transaction at a time.
 type warehouseStore struct {
-	meminbox.Store[*warehouse]
+	meminbox.Store
 	committed warehouse
+}
+
+func (s *warehouseStore) Parts() storage.Parts {
+	p := *parts.Of(&s.Store)
+	p.Inbox = claims{&s.Store}
+	return &p
 }
 
 func (s *warehouseStore) InTx(
@@ -67,9 +75,12 @@ func (s *warehouseStore) InTx(
 	return inboxstore.InTxResult{}, err
 }
 
-func (*warehouseStore) Claim(
-	_ context.Context, tx *warehouse, p consumerstore.ClaimParams,
+type claims struct{ *meminbox.Store }
+
+func (claims) Claim(
+	_ context.Context, untyped any, p consumerstore.ClaimParams,
 ) (consumerstore.ClaimResult, error) {
+	tx := untyped.(*warehouse)
 	if tx.handled[p.Event] {
 		return consumerstore.ClaimResult{Claim: consumerstore.ClaimDuplicate}, nil
 	}

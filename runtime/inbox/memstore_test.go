@@ -7,8 +7,10 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/meminbox"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 type claimKey struct {
@@ -42,6 +44,22 @@ type memTx struct {
 
 func (tx *memTx) effect(s string) { tx.effects = append(tx.effects, s) }
 
+func (s *memStore) Parts() storage.Parts {
+	p := *parts.Of(&s.Store)
+	p.Inbox = untypedStore{s}
+	return &p
+}
+
+// untypedStore is a memStore as the part of a store.
+type untypedStore struct{ *memStore }
+
+func (s untypedStore) InTx(
+	ctx context.Context, p inboxstore.InTxParams[any],
+) (inboxstore.InTxResult, error) {
+	run := func(tx *memTx) error { return p.Run(tx) }
+	return s.memStore.InTx(ctx, inboxstore.InTxParams[*memTx]{Options: p.Options, Run: run})
+}
+
 func (s *memStore) InTx(
 	ctx context.Context, p inboxstore.InTxParams[*memTx],
 ) (inboxstore.InTxResult, error) {
@@ -73,8 +91,9 @@ func (s *memStore) unlock(tx *memTx) {
 }
 
 func (s *memStore) Claim(
-	_ context.Context, tx *memTx, p consumerstore.ClaimParams,
+	_ context.Context, untyped any, p consumerstore.ClaimParams,
 ) (consumerstore.ClaimResult, error) {
+	tx := untyped.(*memTx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := claimKey{p.Consumer, p.Event}
@@ -90,8 +109,9 @@ func (s *memStore) Claim(
 }
 
 func (s *memStore) BeginBatch(
-	_ context.Context, tx *memTx, _ consumerstore.BeginBatchParams,
+	_ context.Context, untyped any, _ consumerstore.BeginBatchParams,
 ) (consumerstore.BeginBatchResult, error) {
+	tx := untyped.(*memTx)
 	next := func(ctx context.Context, p consumerstore.ClaimParams) (bool, error) {
 		r, err := s.Claim(ctx, tx, p)
 		return r.Claim == consumerstore.ClaimFresh, err
@@ -108,8 +128,9 @@ func (s *memStore) Handled(
 }
 
 func (s *memStore) Redispatch(
-	_ context.Context, tx *memTx, p consumerstore.RedispatchParams,
+	_ context.Context, untyped any, p consumerstore.RedispatchParams,
 ) (consumerstore.RedispatchResult, error) {
+	tx := untyped.(*memTx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	tx.redispatched = append(tx.redispatched, p.Causation)

@@ -15,9 +15,11 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // pooledStore shares a few connections, as the adapters of database servers do.
@@ -26,10 +28,15 @@ type pooledStore struct {
 	slots *handlertx.Slots
 }
 
+func (s pooledStore) Parts() storage.Parts {
+	p := *parts.Of(s.Store)
+	p.Slots = s.slots
+	return &p
+}
+
 func (s pooledStore) InTx(
 	ctx context.Context, p inboxstore.InTxParams[*memTx],
 ) (inboxstore.InTxResult, error) {
-	s.slots.Reveal(p.Options)
 	owner := handlertx.SlotOwner(p.Options)
 	if err := s.slots.Take(ctx, owner); err != nil {
 		return inboxstore.InTxResult{}, err

@@ -8,17 +8,23 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
 type secondStore struct {
 	*memstore.Store
-	doorbell eventstore.Doorbell
+	instance *eventstore.Instance
 }
 
-func (s *secondStore) Doorbell() *eventstore.Doorbell { return &s.doorbell }
+func (s *secondStore) Parts() storage.Parts {
+	p := *parts.Of(s.Store)
+	p.Instance = s.instance
+	return &p
+}
 
 func TestRelayStoreIsWokenByEnqueuesOnTheMainStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -27,7 +33,7 @@ func TestRelayStoreIsWokenByEnqueuesOnTheMainStore(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan int)
 		c := servicetest.OnBroker(w.store, servicetest.Publishing(&broker), nil)
-		c.Service.RelayStore = &secondStore{Store: w.store}
+		c.Service.RelayStore = &secondStore{w.store, eventstore.NewInstance()}
 		go func() {
 			ended <- operate.Run(ctx, c,
 				operate.Process{Args: []string{"relay", "--poll-interval=1h"}, Stderr: t.Output()})

@@ -18,6 +18,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
@@ -25,6 +26,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
@@ -101,8 +103,15 @@ type unusedMethods struct {
 
 // deeperMethods has the methods that would otherwise conflict with those of the MemStore.
 type deeperMethods struct {
-	consumerstore.Operator
+	consumerstore.Store
 	eventstore.CaptureStore
+}
+
+func (s busyStore) Parts() storage.Parts {
+	p := *parts.Of(s.Store)
+	p.Operator, p.Named, p.Capture, p.Processes, p.Inbox = s, s, s, s, s
+	p.Jobs, p.Catalogue = busyJobs{}, s
+	return &p
 }
 
 func newBusyStore() busyStore { return busyStore{Store: memstore.New(2)} }
@@ -185,8 +194,6 @@ func (busyStore) ListProcesses(context.Context) ([]eventstore.Process, error) {
 	report, err := json.Marshal(p)
 	return []eventstore.Process{{Report: string(report), Age: 5 * time.Second}}, err
 }
-
-func (busyStore) JobStore() jobstore.DB { return busyJobs{} }
 
 func (busyStore) JobTypes() []*jobs.Type {
 	return []*jobs.Type{{

@@ -12,13 +12,15 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // metered is a store that counts calls, and a publisher that records delays.
 type metered struct {
 	*memstore.Store
-	bell                                       eventstore.Doorbell // rung once, after each commit
+	instance                                   *eventstore.Instance // its doorbell is rung once, after each commit
 	reads, settles, notifies, marks, watermark atomic.Int64
 	notified                                   atomic.Pointer[time.Time]
 	stop                                       func()
@@ -27,7 +29,11 @@ type metered struct {
 	delays []time.Duration
 }
 
-func (m *metered) Doorbell() *eventstore.Doorbell { return &m.bell }
+func (m *metered) Parts() storage.Parts {
+	p := storetest.Replace(m.Store, m)
+	p.Instance = m.instance
+	return p
+}
 
 func (m *metered) Read(
 	ctx context.Context, p eventstore.ReadParams,
@@ -70,7 +76,7 @@ func (m *metered) Publish(_ context.Context, message *outbox.Message) error {
 
 // startMetered starts a relay in a synctest bubble, and waits until it is idle.
 func startMetered(t *testing.T, config outbox.Config) *metered {
-	m := &metered{Store: memstore.New(4)}
+	m := &metered{Store: memstore.New(4), instance: eventstore.NewInstance()}
 	relay, err := outbox.NewRelay(m, m, config)
 	if err != nil {
 		t.Fatal(err)
@@ -103,7 +109,7 @@ func (m *metered) commit(t *testing.T, n, size int, gap time.Duration) {
 		if err := tx.Commit(); err != nil {
 			t.Fatal(err)
 		}
-		m.bell.Ring()
+		m.instance.Doorbell.RingAll()
 		time.Sleep(gap)
 		synctest.Wait() // for the relay's timers that fire at the same instant
 	}

@@ -10,8 +10,10 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/meminbox"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // failing is a test whose failures are kept.
@@ -49,7 +51,7 @@ func (t *failing) Fatal(args ...any) { t.Fatalf("%s", fmt.Sprint(args...)) }
 // database is a MemStore with an inbox, and a table that handlers write to.
 type database struct {
 	*MemStore
-	inboxBase
+	inbox meminbox.Store
 
 	mu      sync.Mutex
 	claimed map[outbox.ID]*MemTx // by whom; nil once it has committed
@@ -57,8 +59,16 @@ type database struct {
 	table   []string
 }
 
-// inboxBase embeds the inbox's methods one level deeper, so that the MemStore's Doorbell is used.
-type inboxBase struct{ meminbox.Store }
+func (d *database) Parts() storage.Parts {
+	p := *parts.Of(d.MemStore)
+	p.Inbox = claims{&d.inbox, d}
+	return &p
+}
+
+type claims struct {
+	*meminbox.Store
+	d *database
+}
 
 func newDatabase() *database {
 	return &database{
@@ -94,10 +104,10 @@ func (d *database) InTx(
 	return r, tx.Commit()
 }
 
-// Claim implements inbox.Store.
-func (d *database) Claim(
-	_ context.Context, tx *MemTx, p consumerstore.ClaimParams,
+func (c claims) Claim(
+	_ context.Context, untyped any, p consumerstore.ClaimParams,
 ) (consumerstore.ClaimResult, error) {
+	d, tx := c.d, untyped.(*MemTx)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	by, found := d.claimed[p.Event]

@@ -115,16 +115,21 @@ type lockedStore struct {
 	table string
 }
 
-func (s lockedStore) Inspect(
-	ctx context.Context, p eventstore.InspectParams,
-) (eventstore.InspectResult, error) {
+func (s lockedStore) Parts() storage.Parts {
+	p := storetest.WithJobs(s.Store, lockedJobs{parts.Of(s.Store).Jobs})
 	if s.table == "outbox" {
-		return eventstore.InspectResult{}, simulate.Sleep(ctx, time.Hour)
+		p.Operator = lockedOutbox{p.Operator}
 	}
-	return parts.Of(s.Store).Inspect(ctx, p)
+	return p
 }
 
-func (s lockedStore) JobStore() jobstore.DB { return lockedJobs{parts.Of(s.Store).Jobs} }
+type lockedOutbox struct{ eventstore.Operator }
+
+func (lockedOutbox) Inspect(
+	ctx context.Context, _ eventstore.InspectParams,
+) (eventstore.InspectResult, error) {
+	return eventstore.InspectResult{}, simulate.Sleep(ctx, time.Hour)
+}
 
 type lockedJobs struct{ jobstore.DB }
 

@@ -23,7 +23,7 @@ type handlerCall struct {
 	faulty    []*event // those of its events that have a fault
 	fault     string   // of the first of those
 	repaired  <-chan struct{}
-	isolated  bool // see sqliteStore.BeginAttempt
+	isolated  bool // see sqliteParts.BeginAttempt
 	hasEnded  bool
 }
 

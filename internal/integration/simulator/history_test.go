@@ -213,7 +213,7 @@ func (w *world) observe(d *database) {
 	var handled []*event
 	for _, e := range mine {
 		if e.doomed && !e.applied() && !e.discarded {
-			r, err := d.store.Handled(w.t.Context(),
+			r, err := parts.Of(d.store).Inbox.Handled(w.t.Context(),
 				consumerstore.HandledParams{Consumer: consumer, Event: e.published})
 			if w.read(err) && r.Handled {
 				handled = append(handled, e)

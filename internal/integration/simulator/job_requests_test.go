@@ -14,9 +14,10 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // request is one HTTP request. The step's kind names the endpoint. The variation "caller" sends the
@@ -27,7 +28,8 @@ type request struct {
 	sent   time.Time
 	ran    time.Time // when the handler last started
 	job    *job
-	stored bool // the key has been committed with this request's answer
+	jobID  storage.ID // which the endpoint has chosen
+	stored bool       // the key has been committed with this request's answer
 }
 
 func (r *request) String() string {
@@ -78,16 +80,18 @@ func endpointsOf[Tx any](w *jobWorld, a *app, s txStore[Tx]) map[string]http.Han
 	handle := func(ctx context.Context, tx Tx, _ task) (task, error) {
 		return w.serve(ctx, a, tx, idempotency.ResponseHeader(ctx))
 	}
-	enqueue := func(ctx context.Context, tx Tx, _ task, given ...jobs.Option) (jobs.Ref, error) {
-		r := requestOf(ctx)
-		j, options := w.newJob(r.step, nil)
-		w.locked(func() { r.job = j })
-		ref, err := jobs.Enqueue(ctx, s, tx, j.task, append(options, given...)...)
-		if err != nil {
-			return ref, err
+	accept := func(ctx context.Context, tx Tx, in task) (task, error) {
+		if _, err := handle(ctx, tx, in); err != nil {
+			return task{}, err
 		}
-		return ref, w.enqueued(ctx, tx, j, ref)
+		r := requestOf(ctx)
+		j, _ := w.newJob(r.step, nil)
+		w.locked(func() { r.job, j.header = j, "" }) // a request's job takes no options
+		return j.task, nil
 	}
+	observed := *parts.Of(s)
+	observed.Keys = finishingKeys{observed.Keys, w}
+	observed.Jobs = finishingJobs{observed.Jobs}
 	log := idempotency.WithLogger(w.log)
 	wrapped, finished := declare("middleware"), declare("finish")
 	finished.FinishWait = w.scaled(300 * time.Millisecond)
@@ -103,7 +107,7 @@ func endpointsOf[Tx any](w *jobWorld, a *app, s txStore[Tx]) map[string]http.Han
 	return map[string]http.Handler{
 		"direct":     idempotency.Handler(s, declare("direct"), scope, handle, log),
 		"middleware": idempotency.Middleware(s, wrapped, scope, log)(existing),
-		"finish":     idempotency.FinishHandler(s, finished, scope, handle, enqueue, log),
+		"finish":     idempotency.FinishHandler(&observed, finished, scope, accept, log),
 	}
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 )
 
 func TestServersJobsPostgreSQL(t *testing.T) {
@@ -22,7 +21,7 @@ func TestServersJobsPostgreSQL(t *testing.T) {
 			pool, err := w.pgxPool(link, nil)
 			must(w.t, err)
 			s := postgres.NewStore(pool)
-			c.db = parts.Of(s).Jobs
+			c.describe(s)
 			return appOf[pgx.Tx](w, struct {
 				generated
 				*catalogue
@@ -37,7 +36,7 @@ func TestServersJobsMySQL(t *testing.T) {
 		create: createMySQL("mysql/payments"), locksKeys: true,
 		newApp: func(w *jobWorld, link string, c *catalogue) *app {
 			s := mysql.NewStore(w.pool(link))
-			c.db = parts.Of(s).Jobs
+			c.describe(s)
 			return appOf[*sql.Tx](w, struct {
 				generated
 				*catalogue

@@ -9,7 +9,6 @@ import (
 
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
@@ -81,16 +80,19 @@ func (a task) key() string {
 }
 
 // catalogue replaces a fixture's declarations with those of the plan. A store embeds it beside a
-// struct with the generated store, whose methods lie deeper and so are overridden.
+// struct with the generated store, whose method Parts lies deeper and so is overridden.
 type catalogue struct {
 	types    []*jobs.Type
 	handlers binding.Set
-	db       jobstore.DB
+	parts    *parts.Store
 }
 
 func (c *catalogue) JobTypes() []*jobs.Type        { return slices.Clone(c.types) }
 func (c *catalogue) DeclaredHandlers() binding.Set { return c.handlers }
-func (c *catalogue) JobStore() jobstore.DB         { return c.db }
+func (c *catalogue) Parts() storage.Parts          { return c.parts }
+
+// describe makes c the catalogue of a store.
+func (c *catalogue) describe(s storage.Store) { c.parts = storetest.WithCatalogue(s, c) }
 
 type jobStore interface {
 	service.Store
@@ -127,20 +129,24 @@ var jobsOnSQLite = engine{
 	create:    createSQLite("sqlite/payments"),
 	newApp: func(w *jobWorld, link string, c *catalogue) *app {
 		s := sqlite.NewStore(w.pool(link))
-		c.db = parts.Of(s).Jobs
+		type generated struct{ *sqlite.Store }
+		c.describe(polling(s))
 		return appOf[*sql.Tx](w, struct {
-			pollingStore
+			generated
 			*catalogue
-		}{pollingStore{storetest.Of(s)}, c})
+		}{generated{s}, c})
 	},
 }
 
-// pollingStore does not watch the file for commits, which would take a query every 2 ms.
-type pollingStore struct{ *storetest.Store }
+// polling returns a store that does not watch the file for commits, which would take a query every
+// 2 ms.
+func polling(s storage.Store) *parts.Store {
+	return storetest.Replace(s, pollingRelay{parts.Of(s).Relay})
+}
 
-func (s pollingStore) Parts() storage.Parts { return s.ReplacedBy(s) }
+type pollingRelay struct{ eventstore.Relay }
 
-func (pollingStore) Listen(
+func (pollingRelay) Listen(
 	context.Context, eventstore.ListenParams,
 ) (eventstore.ListenResult, error) {
 	return eventstore.ListenResult{}, eventstore.ErrUnsupported
@@ -203,7 +209,7 @@ func (w *jobWorld) config(r *replica) service.Config {
 	a := w.operator
 	if r != nil {
 		a = w.openApp(r)
-		w.useMiddleware(parts.Of(a.store).Doorbell)
+		w.useMiddleware(a.store)
 		w.locked(func() { w.apps[r.place] = a })
 	}
 	return service.Config{Logger: w.log, Store: a.store, Handlers: a.handlers, Jobs: jobs.Config{

@@ -3,9 +3,9 @@ package simulator
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
-	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // middlewareFeatures is like features, for the middleware that a service gives to Store.Use.
@@ -21,7 +21,7 @@ func (c chooser) addMiddleware(p plan) plan {
 
 // useMiddleware does the work of the generated Store.Use for a replica's store. The middleware
 // records each transaction's tenant, as one for row-level security would set it.
-func (w *world) useMiddleware(doorbell *eventstore.Doorbell) {
+func (w *world) useMiddleware(store storage.Store) {
 	if !w.StoreMiddleware {
 		return
 	}
@@ -39,7 +39,7 @@ func (w *world) useMiddleware(doorbell *eventstore.Doorbell) {
 		}
 		return nil
 	}
-	binding.Use(doorbell, middleware)
+	storetest.Use(store, middleware)
 }
 
 // checkMiddleware checks that the store's middleware encloses the use of a transaction, and has

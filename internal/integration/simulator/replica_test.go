@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
@@ -138,7 +137,7 @@ func (w *world) config(r *replica) service.Config {
 		s := w.databases[0].store
 		if r != nil {
 			s = w.openStore(w.databases[0], r)
-			w.useMiddleware(parts.Of(s).Doorbell)
+			w.useMiddleware(s)
 		}
 		c.Store, c.Handlers = s, w.bind(s, r)
 		return c
@@ -155,7 +154,7 @@ func (w *world) config(r *replica) service.Config {
 			if err != nil {
 				return stores.Opened{}, err
 			}
-			w.useMiddleware(parts.Of(s).Doorbell)
+			w.useMiddleware(s)
 			return stores.Opened{Store: s, Handlers: w.bind(s, r)}, nil
 		},
 	}

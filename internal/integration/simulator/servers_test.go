@@ -17,16 +17,18 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
+
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/personal/events"
 	databasesql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
 	"github.com/outboxgen/outboxgen/internal/integration/database/mysql/watchedpool"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/reconcile"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 	outboxpostgres "github.com/outboxgen/outboxgen/runtime/stores/postgres"
 )
@@ -52,7 +54,7 @@ func TestServersDatabaseSQL(t *testing.T) {
 			"; CREATE TABLE charges (id uuid, created_at timestamptz)"),
 		newStore: onDatabaseSQL(func(w *world, p sqlPool) store {
 			s := databasesql.NewStore(p.db)
-			return databaseSQLStore{s, p, hooksOf[*sql.Tx](w, s)}
+			return databaseSQLStore{generatedDatabaseSQL{s}, p, hooksOf[*sql.Tx](w, s)}
 		}),
 	})
 }
@@ -63,7 +65,9 @@ func TestServersMySQL(t *testing.T) {
 		create: createMySQL("mysql/personal"),
 		newStore: onDatabaseSQL(func(w *world, p sqlPool) store {
 			s := mysql.NewStore(p.db)
-			return mysqlStore{s, p, hooksOf[*sql.Tx](w, s)}
+			h := hooksOf[*sql.Tx](w, s)
+			h.parts = storetest.WithCatalogue(s, unreconciled{s})
+			return mysqlStore{generatedMySQL{s}, p, h}
 		}),
 	})
 }
@@ -130,7 +134,7 @@ func openPgx(w *world, name string, shared *stores.Database) (store, error) {
 		return nil, err
 	}
 	s := postgres.NewStore(pool)
-	return pgxStore{s, pool, hooksOf[pgx.Tx](w, s)}, nil
+	return pgxStore{generatedPgx{s}, pool, hooksOf[pgx.Tx](w, s)}, nil
 }
 
 func (w *world) pgxPool(name string, shared *stores.Database) (*pgxpool.Pool, error) {
@@ -180,11 +184,17 @@ func (l *link) addFaults(c *pgxpool.Config) {
 }
 
 func hooksOf[Tx any](w *world, s inbox.Store[Tx]) *hooks[Tx] {
-	return &hooks[Tx]{w: w, inner: func() inbox.Store[Tx] { return s }}
+	return &hooks[Tx]{w: w, parts: parts.Of(s), inner: func() inbox.Store[Tx] { return s }}
 }
 
+type (
+	generatedPgx         struct{ *postgres.Store }
+	generatedDatabaseSQL struct{ *databasesql.Store }
+	generatedMySQL       struct{ *mysql.Store }
+)
+
 type pgxStore struct {
-	*postgres.Store
+	generatedPgx
 	pool *pgxpool.Pool
 	*hooks[pgx.Tx]
 }
@@ -206,7 +216,7 @@ func (s pgxStore) enqueue(
 }
 
 type databaseSQLStore struct {
-	*databasesql.Store
+	generatedDatabaseSQL
 	sqlPool
 	*hooks[*sql.Tx]
 }
@@ -219,13 +229,10 @@ func (s databaseSQLStore) enqueue(
 }
 
 type mysqlStore struct {
-	*mysql.Store
+	generatedMySQL
 	sqlPool
 	*hooks[*sql.Tx]
 }
-
-// ReconcileRules leaves out the fixture's rules, whose tables the simulator does not create.
-func (mysqlStore) ReconcileRules() []reconcile.Rule { return nil }
 
 func (s mysqlStore) enqueue(
 	ctx context.Context, tx dbTx, things []thing, o ...outbox.EnqueueOption,

@@ -18,12 +18,14 @@ import (
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
+	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
-	"github.com/outboxgen/outboxgen/runtime/reconcile"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
@@ -141,7 +143,6 @@ func (t pgxTx) exec(ctx context.Context, statement string) error {
 // store is a generated store whose method InTx comes from hooks.
 type store interface {
 	service.Store
-	Handled(context.Context, consumerstore.HandledParams) (consumerstore.HandledResult, error)
 	ListDeadMessages(
 		context.Context, inboxstore.ListDeadMessagesParams,
 	) (inboxstore.ListDeadMessagesResult, error)
@@ -209,21 +210,29 @@ var onSQLite = engine{
 	newStore: onDatabaseSQL(func(w *world, p sqlPool) store {
 		// A generated store runs one transaction at a time, so each needs a store of its own.
 		inner := func() inbox.Store[*sql.Tx] { return sqlite.NewStore(p.db) }
-		return sqliteStore{storetest.Of(sqlite.NewStore(p.db)), p,
-			&hooks[*sql.Tx]{w, inner, newServerPool(w.t, int(w.connections.Load()))}}
+		s, limit := sqlite.NewStore(p.db), newServerPool(w.t, int(w.connections.Load()))
+		changed := storetest.Replace(s, sqliteParts{storetest.Of(s), w})
+		changed.Catalogue = unreconciled{s}
+		if limit.store != nil {
+			changed.Slots = limit.store.Parts().Slots
+		}
+		return sqliteStore{generatedSQLite{s}, p, &hooks[*sql.Tx]{w, changed, inner, limit}}
 	}),
 }
 
+type generatedSQLite struct{ *sqlite.Store }
+
 type sqliteStore struct {
-	*storetest.Store
+	generatedSQLite
 	sqlPool
 	*hooks[*sql.Tx]
 }
 
-func (s sqliteStore) Parts() storage.Parts { return s.ReplacedBy(s) }
-
-// ReconcileRules leaves out the fixture's rules, whose tables the simulator does not create.
-func (sqliteStore) ReconcileRules() []reconcile.Rule { return nil }
+// sqliteParts has the operations that differ in the simulation.
+type sqliteParts struct {
+	*storetest.Store
+	w *world
+}
 
 func (s sqliteStore) enqueue(
 	ctx context.Context, tx dbTx, things []thing, o ...outbox.EnqueueOption,
@@ -233,17 +242,17 @@ func (s sqliteStore) enqueue(
 }
 
 // Listen does not watch the file for commits, whose many queries would slow the simulation.
-func (sqliteStore) Listen(
+func (sqliteParts) Listen(
 	context.Context, eventstore.ListenParams,
 ) (eventstore.ListenResult, error) {
 	return eventstore.ListenResult{}, eventstore.ErrUnsupported
 }
 
 // Claim treats the claims of suspended transactions as locked, as a database server would.
-func (s sqliteStore) Claim(
+func (s sqliteParts) Claim(
 	ctx context.Context, tx any, p consumerstore.ClaimParams,
 ) (consumerstore.ClaimResult, error) {
-	if p.Consumer == consumer && s.w.isClaimed(p.Event, sqlTx{tx}) {
+	if p.Consumer == consumer && s.w.isClaimed(p.Event, wrap(tx)) {
 		return consumerstore.ClaimResult{Claim: consumerstore.ClaimInFlight}, nil
 	}
 	return s.Store.Claim(ctx, tx, p)
@@ -253,7 +262,7 @@ func (s sqliteStore) Claim(
 // in the whole test process, and the clock stops while another waits, so their handlers must
 // take no time. In a crowd they would have to wait for capacity, so there such an attempt continues
 // the unfinished one instead.
-func (s sqliteStore) BeginAttempt(
+func (s sqliteParts) BeginAttempt(
 	ctx context.Context, p consumerstore.BeginAttemptParams,
 ) (consumerstore.BeginAttemptResult, error) {
 	if p.Below > 0 {
@@ -276,9 +285,12 @@ type transaction struct {
 // methods lie deeper and so are overridden.
 type hooks[Tx any] struct {
 	w     *world
+	parts *parts.Store
 	inner func() inbox.Store[Tx]
 	limit serverPool
 }
+
+func (h *hooks[Tx]) Parts() storage.Parts { return h.parts }
 
 func (h *hooks[Tx]) InTx(
 	ctx context.Context, p inboxstore.InTxParams[Tx],
@@ -295,7 +307,7 @@ func (h *hooks[Tx]) InTx(
 		r, err = h.inner().InTx(ctx, p)
 		return err
 	})
-	if h.w.simulated && errors.Is(err, errLost) { // SQLite's adapter expects no lost connection
+	if h.w.simulated && errors.Is(err, errLost) { // SQLite's store expects no lost connection
 		err = fmt.Errorf("%w: %w", inbox.ErrConnectionLost, err)
 	}
 	return r, err
@@ -311,3 +323,11 @@ func (w *world) isClaimed(id outbox.ID, except dbTx) bool {
 	}
 	return false
 }
+
+type declarations interface {
+	DeclaredHandlers() binding.Set
+	JobTypes() []*jobs.Type
+}
+
+// unreconciled leaves out the fixture's rules, whose tables the simulator does not create.
+type unreconciled struct{ declarations }

@@ -27,7 +27,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 	"github.com/outboxgen/outboxgen/runtime/adapter/innodb"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
 
 // sweptServer is a database server with a driver.
@@ -198,12 +197,11 @@ func openSweptPgx(w *trial, url string, dial dialFunc) *process {
 
 	type generated struct{ *postgres.Store }
 	s := postgres.NewStore(pool)
-	c := newCatalogue(postgres.Service, s)
+	c := newCatalogue(postgres.Service, w.tapped(s))
 	p := processOf(w, c, s.EnqueueVersions, struct {
 		generated
 		*catalogue
-		relayTap
-	}{generated{s}, c, relayTap{s, w}})
+	}{generated{s}, c})
 	return asProducer(p, pool.Begin, s.Enqueue)
 }
 
@@ -215,12 +213,11 @@ func openSweptDatabaseSQL(w *trial, url string, dial dialFunc) *process {
 
 	type generated struct{ *databasesql.Store }
 	s := databasesql.NewStore(pool)
-	c := newCatalogue(databasesql.Service, s)
+	c := newCatalogue(databasesql.Service, w.tapped(s))
 	p := processOf(w, c, s.EnqueueVersions, struct {
 		generated
 		*catalogue
-		relayTap
-	}{generated{s}, c, relayTap{s, w}})
+	}{generated{s}, c})
 	return asProducer(p, beginOn(pool), s.Enqueue)
 }
 
@@ -243,31 +240,25 @@ func openSweptMySQL(w *trial, dsn string, dial dialFunc, isWatched bool) *proces
 	pool := limited(w, sql.OpenDB(connector))
 
 	if w.personal {
+		type generated struct{ *mysqlpersonal.Store }
 		s := mysqlpersonal.NewStore(pool)
-		c := newCatalogue(mysqlpersonal.Service, s)
+		c := newCatalogue(mysqlpersonal.Service, w.tapped(s))
 		p := processOf(w, c, s.EnqueueVersions, struct {
-			unreconciledMySQL
+			generated
 			*catalogue
-			relayTap
-		}{unreconciledMySQL{s}, c, relayTap{s, w}})
+		}{generated{s}, c})
 		return asProducer(p, beginOn(pool), s.Enqueue)
 	}
 
 	type generated struct{ *mysql.Store }
 	s := mysql.NewStore(pool)
-	c := newCatalogue(mysql.Service, s)
+	c := newCatalogue(mysql.Service, w.tapped(s))
 	p := processOf(w, c, s.EnqueueVersions, struct {
 		generated
 		*catalogue
-		relayTap
-	}{generated{s}, c, relayTap{s, w}})
+	}{generated{s}, c})
 	return asProducer(p, beginOn(pool), s.Enqueue)
 }
-
-// unreconciledMySQL leaves out the fixture's rules, whose tables the stories do not create.
-type unreconciledMySQL struct{ *mysqlpersonal.Store }
-
-func (unreconciledMySQL) ReconcileRules() []reconcile.Rule { return nil }
 
 const sweptPoolSize = 8
 

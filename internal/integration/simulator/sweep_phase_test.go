@@ -11,6 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -51,8 +52,12 @@ func (p *phase) suffix(call, functions string) string {
 // relayTap overrides two methods of a generated store, so that a story can follow the relay's
 // position and hold the relay between two steps of a read.
 type relayTap struct {
-	inner storage.Store
-	w     *trial
+	eventstore.Relay
+	w *trial
+}
+
+func (w *trial) tapped(s storage.Store) *parts.Store {
+	return storetest.Replace(s, relayTap{parts.Of(s).Relay, w})
 }
 
 // relayState is what the taps of a trial share.
@@ -84,7 +89,7 @@ func (t relayTap) Read(
 	if t.w.withoutStatus {
 		p.Status = nil
 	}
-	result, err := parts.Of(t.inner).Read(ctx, p)
+	result, err := t.Relay.Read(ctx, p)
 	for _, item := range result.Items {
 		if item.Key == "a" {
 			state.positions.Store(labelOf(new(consumerstore.MessageOf(item.Message))),
@@ -98,7 +103,7 @@ func (t relayTap) Watermark(
 	ctx context.Context, p eventstore.WatermarkParams,
 ) (eventstore.WatermarkResult, error) {
 	t.pass(ctx, "Watermark")
-	return parts.Of(t.inner).Watermark(ctx, p)
+	return t.Relay.Watermark(ctx, p)
 }
 
 func (t relayTap) pass(ctx context.Context, method string) {

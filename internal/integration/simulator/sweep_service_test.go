@@ -16,16 +16,11 @@ import (
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	personal "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
-	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
-	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
 
 // note is the stories' only event. A label such as "a1" names a piece of work, and its first
@@ -123,35 +118,23 @@ func sweptSQLite(w *trial) (*sql.DB, func(context.Context) *process) {
 			return &sweptConn{fileConn: conn.(*fileConn), in: w.injector, alive: alive}, err
 		})
 		if w.personal {
+			type generated struct{ *personal.Store }
 			s := personal.NewStore(pool)
-			c := newCatalogue(personal.Service, s)
+			c := newCatalogue(personal.Service, polling(s))
 			return processOf(w, c, s.EnqueueVersions, struct {
-				polledPersonal
+				generated
 				*catalogue
-			}{polledPersonal{storetest.Of(s)}, c})
+			}{generated{s}, c})
 		}
+		type generated struct{ *sqlite.Store }
 		s := sqlite.NewStore(pool)
-		c := newCatalogue(sqlite.Service, s)
+		c := newCatalogue(sqlite.Service, polling(s))
 		return processOf(w, c, s.EnqueueVersions, struct {
-			pollingStore
+			generated
 			*catalogue
-		}{pollingStore{storetest.Of(s)}, c})
+		}{generated{s}, c})
 	}
 }
-
-// polledPersonal is like pollingStore.
-type polledPersonal struct{ *storetest.Store }
-
-func (s polledPersonal) Parts() storage.Parts { return s.ReplacedBy(s) }
-
-func (polledPersonal) Listen(
-	context.Context, eventstore.ListenParams,
-) (eventstore.ListenResult, error) {
-	return eventstore.ListenResult{}, eventstore.ErrUnsupported
-}
-
-// ReconcileRules leaves out the fixture's rules, whose tables the stories do not create.
-func (polledPersonal) ReconcileRules() []reconcile.Rule { return nil }
 
 func poolOf(t *testing.T, connect connector) *sql.DB {
 	db := sql.OpenDB(connect)
@@ -160,9 +143,11 @@ func poolOf(t *testing.T, connect connector) *sql.DB {
 }
 
 func newCatalogue(service string, s jobs.Store) *catalogue {
-	return &catalogue{db: parts.Of(s).Jobs, handlers: binding.Set{
+	c := &catalogue{handlers: binding.Set{
 		Service: service, Types: []outbox.PayloadType{outbox.PayloadTypeOf[note]("label")},
 	}}
+	c.describe(s)
+	return c
 }
 
 // process is the stories' application, with the driver's transaction type hidden.
@@ -351,9 +336,6 @@ func sweptEndpoints[Tx any](p *process, s txStore[Tx]) map[string]http.Handler {
 	accept := func(ctx context.Context, tx Tx, in errand) (errand, error) {
 		return errand{"finish", in.Label}, p.handle(ctx, tx, in.Label+" accepted")
 	}
-	enqueue := func(ctx context.Context, tx Tx, a errand, o ...jobs.Option) (jobs.Ref, error) {
-		return jobs.Enqueue(ctx, s, tx, a, o...)
-	}
 	wrapped, finished := declare("middleware"), declare("finish")
 	finished.FinishWait = time.Second
 	existing := http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
@@ -369,6 +351,6 @@ func sweptEndpoints[Tx any](p *process, s txStore[Tx]) map[string]http.Handler {
 	return map[string]http.Handler{
 		"direct":     idempotency.Handler(s, declare("direct"), scope, handle, log),
 		"middleware": idempotency.Middleware(s, wrapped, scope, log)(existing),
-		"finish":     idempotency.FinishHandler(s, finished, scope, accept, enqueue, log),
+		"finish":     idempotency.FinishHandler(s, finished, scope, accept, log),
 	}
 }

@@ -65,7 +65,7 @@ type world struct {
 	invocations   []*invocation
 	open          map[dbTx]*transaction
 	tenantsOfTxs  map[any]string     // of the transactions that are inside the store's middleware
-	isolated      map[outbox.ID]bool // see sqliteStore.BeginAttempt
+	isolated      map[outbox.ID]bool // see sqliteParts.BeginAttempt
 	broken        map[string]string  // the faults of whole keys
 	repairs       map[string]chan struct{}
 	alerts        []alert

@@ -17,9 +17,10 @@ func expect(t *testing.T, name string, m *Mailbox, want Wakeup) {
 
 func subscribed(t *testing.T, precise bool) (*Bell, *Mailbox) {
 	b, m := new(Bell), NewMailbox()
-	if t.Cleanup(b.Subscribe(m)); precise {
-		b.SetPrecise()
+	if precise {
+		b = NewPrecise(nil)
 	}
+	t.Cleanup(b.Subscribe(m))
 	return b, m
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 
@@ -24,6 +25,8 @@ type pausable struct {
 	gone          atomic.Bool
 	reads         atomic.Int32
 }
+
+func (p *pausable) Parts() storage.Parts { return p.partsOf(p) }
 
 func (p *pausable) Peek(
 	ctx context.Context, _ eventstore.PeekParams,

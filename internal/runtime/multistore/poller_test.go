@@ -11,6 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/connbudget"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 
@@ -20,6 +21,8 @@ type schema struct {
 	locked atomic.Bool
 	looks  atomic.Int32
 }
+
+func (s *schema) Parts() storage.Parts { return s.partsOf(s) }
 
 func (s *schema) Peek(ctx context.Context, p eventstore.PeekParams) (eventstore.PeekResult, error) {
 	if s.looks.Add(1); s.locked.Load() {

@@ -13,6 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/presence"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -25,6 +26,8 @@ type database struct {
 	fake
 	reports, polled sync.Map // the time of each
 }
+
+func (d *database) Parts() storage.Parts { return d.partsOf(d) }
 
 func (d *database) SaveProcess(_ context.Context, p eventstore.Process) error {
 	d.reports.Store(p, time.Now())
@@ -64,8 +67,12 @@ func (m member) Handle(context.Context, *outbox.Message) (inbox.Outcome, error) 
 	return inbox.OutcomeIgnored, nil
 }
 
-func (m member) Member() presence.Member {
-	return presence.Member{Name: m.name, Events: []string{m.name}, Store: m.db, Poll: m.db.poll}
+func (m member) Member() any {
+	described := presence.Member{Name: m.name, Events: []string{m.name}}
+	if m.db != nil {
+		described.Store, described.Poll = parts.Of(m.db), m.db.poll
+	}
+	return described
 }
 
 // deployment is the databases of a service, by name.

@@ -15,6 +15,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
@@ -24,6 +25,9 @@ import (
 
 type operated interface {
 	storage.Operator
+	eventstore.Operator
+	eventstore.Relay
+	eventstore.NamedStore
 }
 
 // fake is a store whose work is a flag. The tests in internal/integration/feature/stores use
@@ -31,12 +35,24 @@ type operated interface {
 type fake struct {
 	operated
 	name         string
-	bell         eventstore.Doorbell
+	once         sync.Once
+	parts        parts.Store
 	busy, broken atomic.Bool
 	polls        atomic.Int64
 }
 
-func (f *fake) Doorbell() *eventstore.Doorbell { return &f.bell }
+func (f *fake) Parts() storage.Parts { return f.partsOf(f) }
+
+// partsOf returns the parts of a store that embeds f.
+func (f *fake) partsOf(store operated) *parts.Store {
+	f.once.Do(func() {
+		f.parts = parts.Store{
+			Instance: eventstore.NewInstance(), Relay: store, Operator: store, Named: store,
+		}
+		f.parts.Processes, _ = store.(eventstore.ProcessStore)
+	})
+	return &f.parts
+}
 
 func (f *fake) Inspect(
 	context.Context, eventstore.InspectParams,
@@ -55,7 +71,7 @@ func (f *fake) Peek(context.Context, eventstore.PeekParams) (eventstore.PeekResu
 	return eventstore.PeekResult{Name: f.name, Jobs: f.busy.Load(), Polls: f.polls.Load()}, nil
 }
 
-func fakeOf(st *Store) *fake { return st.Handle.Store.(*fake) }
+func fakeOf(st *Store) *fake { return st.Handle.Store.Named.(*fake) }
 
 // labels records the label values of StoreFailing.
 type labels struct{ sync.Map }

@@ -11,65 +11,72 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/meminbox"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
-type inboxOperator = consumerstore.Operator
-
-// parkingStore calls its functions in place of statements, and records one key's reservation.
+// parkingStore has one key, whose messages wait.
 type parkingStore struct {
 	eventstore.Operator
-	inboxOperator
-	inbox *reservation
-	list  func(context.Context) error
-	park  func(ctx context.Context, numbers []int64) error
+	consumerstore.Store
+	list func(context.Context) error
+	park func(ctx context.Context, numbers []int64) error
 
 	holdsErr error // the result of deleting the empty holds
-}
 
-type reservation struct {
-	*inbox.Inbox[any]
 	mu      sync.Mutex
-	renewed time.Time // zero once the key has been released
-
-	holdsErr error
+	renewed time.Time // when the key was last reserved, or zero once it has been released
 }
 
-func (r *reservation) Commands() *inbox.Commands {
-	return reserving{r.Inbox.Commands(), r}
+type consumers binding.Set
+
+func (c consumers) DeclaredHandlers() binding.Set { return binding.Set(c) }
+
+func (s *parkingStore) parts() *parts.Store {
+	s.Store = new(meminbox.Store)
+	p := &parts.Store{Instance: eventstore.NewInstance(), Operator: s, Inbox: s}
+	books := inbox.New("books", storetest.Typed[any](p), map[string]inbox.Route[any]{})
+	p.Catalogue = consumers{Consumers: []binding.Consumer{{Inbox: books}}}
+	return p
 }
 
-type reserving struct {
-	*inbox.Commands
-	r *reservation
+func (s *parkingStore) LockHold(
+	context.Context, any, consumerstore.Hold,
+) (consumerstore.Hold, error) {
+	return consumerstore.Hold{}, s.holdsErr
 }
 
-func (c reserving) DeleteEmptyHolds(context.Context, []inboxstore.DeadMessage) error {
-	return c.r.holdsErr
+// CountFailure reserves the key.
+func (s *parkingStore) CountFailure(
+	context.Context, any, consumerstore.CountFailureParams,
+) (r consumerstore.CountFailureResult, _ error) {
+	s.setRenewed(time.Now())
+	return r, nil
 }
 
-func (c reserving) ReserveKeys(_ context.Context, _ []inboxstore.DeadMessage, reserved bool) error {
-	r := c.r
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.renewed = time.Time{}
-	if reserved {
-		r.renewed = time.Now()
-	}
-	return nil
+// SetAttempts releases the key.
+func (s *parkingStore) SetAttempts(
+	context.Context, any, consumerstore.SetAttemptsParams,
+) (r consumerstore.SetAttemptsResult, _ error) {
+	s.setRenewed(time.Time{})
+	return r, nil
 }
 
-func (r *reservation) holds() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return time.Since(r.renewed) < time.Minute
+func (s *parkingStore) setRenewed(at time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.renewed = at
 }
 
-func (s *parkingStore) DeclaredHandlers() binding.Set {
-	return binding.Set{Consumers: []binding.Consumer{{Inbox: s.inbox}}}
+// isReserved allows for the minute after which a reservation expires.
+func (s *parkingStore) isReserved() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.renewed) < time.Minute
 }
 
 func (s *parkingStore) RecordAction(
@@ -84,6 +91,7 @@ func (s *parkingStore) ListDeadMessages(
 	if s.list != nil {
 		err = s.list(ctx)
 	}
+	r.Messages = []inboxstore.DeadMessage{{Number: 1, Blocking: true}}
 	return r, err
 }
 
@@ -103,12 +111,12 @@ func (s *parkingStore) parkKey(ctx context.Context, t *testing.T, n int, want st
 	for n := range rows {
 		rows[n].Seq, rows[n].key.key = int64(n+1), "k"
 	}
-	s.inbox = &reservation{holdsErr: s.holdsErr}
-	next, keys := Changes["inbox park"].Step(parts.Of(s),
+	store := s.parts()
+	next, keys := Changes["inbox park"].Step(store,
 		func(context.Context) ([]Row, error) { return rows, nil })
-	entry := Entry{Store: parts.Of(s)}
+	entry := Entry{Store: store}
 	err := entry.Run(ctx, next, keys, 0, func() {})
-	if got := fmt.Sprintf("%d, %v, reserved: %t", entry.Events, err, s.inbox.holds()); got != want {
+	if got := fmt.Sprintf("%d, %v, reserved: %t", entry.Events, err, s.isReserved()); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
@@ -118,7 +126,7 @@ func TestSlowBatchKeepsItsReservation(t *testing.T) {
 		s := new(parkingStore)
 		s.park = func(context.Context, []int64) error {
 			time.Sleep(5 * time.Minute)
-			if !s.inbox.holds() {
+			if !s.isReserved() {
 				return errors.New("the reservation has expired")
 			}
 			return nil

@@ -10,13 +10,15 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // reports maps each report to the time when it was saved.
 type reports struct {
 	sync.Map
-	down atomic.Bool
+	down     atomic.Bool
+	instance *eventstore.Instance
 }
 
 func (r *reports) SaveProcess(_ context.Context, p eventstore.Process) error {
@@ -42,14 +44,17 @@ func (r *reports) ListProcesses(context.Context) (all []eventstore.Process, _ er
 type inbox struct {
 	name   string
 	events []string
-	store  any
+	store  *reports
 }
 
-func (i inbox) Member() Member { return Member{Name: i.name, Events: i.events, Store: i.store} }
+func (i inbox) Member() any {
+	store := &parts.Store{Instance: i.store.instance, Processes: i.store}
+	return Member{Name: i.name, Events: i.events, Store: store}
+}
 
 func TestEventWaitsOnlyWhileAnotherReplicaHasItsConsumer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := new(reports)
+		store := &reports{instance: eventstore.NewInstance()}
 		stock := inbox{"stock", []string{"paid", "placed"}, store}
 		mail := inbox{"mail", []string{Foreign, "placed"}, store}
 		old, next := NewRoster("", []inbox{stock}), NewRoster("", []inbox{stock, mail})
@@ -85,7 +90,8 @@ func TestEventWaitsOnlyWhileAnotherReplicaHasItsConsumer(t *testing.T) {
 
 func TestAnnouncementOutlastsALongOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, placed := new(reports), &outbox.Message{Type: "placed"}
+		store, placed := &reports{instance: eventstore.NewInstance()},
+			&outbox.Message{Type: "placed"}
 		stock, mail := inbox{"stock", nil, store}, inbox{"mail", []string{"placed"}, store}
 		old := NewRoster("", []inbox{stock})
 		if err := NewRoster("", []inbox{stock, mail}).Check(t.Context(), placed); err != nil {

@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 )
 
 func TestBatchesAreSuggestedOnlyWhileTheyWouldHelp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := reports{nil, map[uuid.UUID]time.Time{}, map[uuid.UUID]string{}}
+		store := reports{map[uuid.UUID]time.Time{}, map[uuid.UUID]string{}}
 		r := NewReporter(store, nil)
 		r.Observe(metric.ConsumerConnected.With(1, "stock"))
 		const period = 10 * time.Second
@@ -34,7 +36,7 @@ func TestBatchesAreSuggestedOnlyWhileTheyWouldHelp(t *testing.T) {
 			if err := r.Save(t.Context(), false); err != nil {
 				t.Fatal(err)
 			}
-			all, _ := StoredProcesses(t.Context(), store)
+			all, _ := StoredProcesses(t.Context(), parts.Of(store))
 			if got := (&Survey{Processes: all}).Advice(); len(got) != c.want {
 				t.Errorf("%s: got %v, want %d suggestions", c.name, got, c.want)
 			}

@@ -10,17 +10,13 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
-	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 )
 
 // backedUp is a store whose writes hang. If it is down, so do its reads.
 type backedUp struct {
-	*storetest.Store
 	isDown bool
 }
-
-func (s backedUp) Parts() storage.Parts { return s.ReplacedBy(s) }
 
 func (backedUp) SaveProcess(ctx context.Context, _ eventstore.Process) error {
 	<-ctx.Done()
@@ -37,7 +33,8 @@ func (s backedUp) ListProcesses(ctx context.Context) ([]eventstore.Process, erro
 func TestLockDiffersFromAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, isDown := range []bool{false, true} {
-			if WritesAreLocked(t.Context(), backedUp{isDown: isDown}, time.Second) == isDown {
+			if WritesAreLocked(t.Context(), &parts.Store{Processes: backedUp{isDown}},
+				time.Second) == isDown {
 				t.Errorf("down: %t: got locked: %[1]t", isDown)
 			}
 		}
@@ -57,7 +54,7 @@ func (s *pausing) SaveProcess(ctx context.Context, _ eventstore.Process) error {
 
 func TestPauseIsNotTakenForALock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		if WritesAreLocked(t.Context(), new(pausing), time.Second) {
+		if WritesAreLocked(t.Context(), &parts.Store{Processes: new(pausing)}, time.Second) {
 			t.Error("one slow write was reported as a lock")
 		}
 	})

@@ -13,17 +13,16 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/internal/runtime/presence"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
-	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 type reports struct {
-	*storetest.Store
 	saved map[uuid.UUID]time.Time
 	texts map[uuid.UUID]string
 }
 
-func (r reports) Parts() storage.Parts { return r.ReplacedBy(r) }
+func (r reports) Parts() storage.Parts { return &parts.Store{Processes: r} }
 
 func (r reports) SaveProcess(_ context.Context, p eventstore.Process) error {
 	if r.saved[p.ID], r.texts[p.ID] = time.Now(), p.Report; p.Report == "" {
@@ -41,7 +40,7 @@ func (r reports) ListProcesses(context.Context) (all []eventstore.Process, _ err
 
 func TestConsumerHasAProblemOnlyIfNoReplicaProgresses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := reports{nil, map[uuid.UUID]time.Time{}, map[uuid.UUID]string{}}
+		store := reports{map[uuid.UUID]time.Time{}, map[uuid.UUID]string{}}
 		a, b := NewReporter(store, nil), NewReporter(store, nil)
 		report := func(r *Reporter, connected, lag float64, outcome string) {
 			r.Observe(metric.ConsumerConnected.With(connected, "stock"))
@@ -54,7 +53,7 @@ func TestConsumerHasAProblemOnlyIfNoReplicaProgresses(t *testing.T) {
 		expect := func(want string) {
 			t.Helper()
 			c := Consumer{Name: "stock"}
-			all, _ := StoredProcesses(t.Context(), store)
+			all, _ := StoredProcesses(t.Context(), parts.Of(store))
 			c.addReports(all)
 			if got := fmt.Sprint(c.problems(false)); !strings.Contains(got, want) {
 				t.Errorf("got %s, want %q", got, want)

@@ -19,6 +19,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/pgbouncerenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
+	"github.com/outboxgen/outboxgen/runtime/store"
 	"github.com/outboxgen/outboxgen/runtime/store/mysqlstore"
 	"github.com/outboxgen/outboxgen/runtime/store/pgstore"
 	"github.com/outboxgen/outboxgen/runtime/store/sqlitestore"

@@ -62,7 +62,7 @@ func TestEventPageLinksCausesEffectsAndWaitingEvents(t *testing.T) {
 		w.want("published", w.get("published").ids(), []any{cause})
 		w.want("its effects", w.get("event?id="+cause.String()).ids(), []any{id})
 
-		w.serve(struct{ eventstore.Operator }{parts.Of(w.Store)}) // a store without consumers or jobs
+		w.serve(&parts.Store{Core: parts.Of(w.Store).Core}) // a store without consumers or jobs
 		w.get("").is(200).lacks("Jobs", "Queues")
 		w.get("jobs").is(404)
 		w.get("confirm?do=inbox+replay").is(400).lacks("Parked")

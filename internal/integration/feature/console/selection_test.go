@@ -16,9 +16,11 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
@@ -28,13 +30,8 @@ type countingJobs struct {
 	fetched *int
 }
 
-func (s countingJobs) JobTypes() []*jobs.Type {
-	return s.Store.(interface{ JobTypes() []*jobs.Type }).JobTypes()
-}
-
-func (s countingJobs) JobStore() jobstore.DB {
-	db := parts.Of(s.Store.(jobs.Store)).Jobs
-	return countingDB{db, s.fetched}
+func (s countingJobs) Parts() storage.Parts {
+	return storetest.WithJobs(s.Store, countingDB{parts.Of(s.Store).Jobs, s.fetched})
 }
 
 type countingDB struct {

@@ -298,13 +298,13 @@ func TestCommandThatMeetsAReplayDecidesWhetherItContinues(t *testing.T) {
 			s.command("park --all")
 			s.command("replay --all")
 			marks := 0
-			i := consumer(marking{storetest.Of(store), func(text string) {
+			i := consumer(storetest.Typed[pgx.Tx](marking{storetest.Of(store), func(text string) {
 				equal(t, "counts as a first start", strings.Contains(text, "start 1 of"), true)
 				marks++
 				if marks <= 2 {
 					s.command(command + " --all")
 				}
-			}}, parking, s.book)
+			}}), parking, s.book)
 			must(t, i.Upkeep(t.Context()))
 			equal(t, "the command has run", marks > 0, true)
 			equal(t, "effects", column(t, s.db, "SELECT n FROM effect ORDER BY seq"), want)

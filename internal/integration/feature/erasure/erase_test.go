@@ -19,11 +19,14 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/erase"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func (w *world) erase(o erase.Options) erase.Report {
@@ -271,11 +274,19 @@ type emitting struct{ store }
 
 type emittingErasure struct{ erasestore.Store }
 
-// DeclaredHandlers returns no consumers, so that the erasure waits for none.
+// Parts leaves out the consumers, so that the erasure waits for none.
+func (s emitting) Parts() storage.Parts {
+	p := storetest.WithCatalogue(s.store, s)
+	p.Erasure = s
+	return p
+}
+
 func (emitting) DeclaredHandlers() binding.Set { return binding.Set{} }
 
+func (s emitting) JobTypes() []*jobs.Type { return jobs.TypesOf(s.store) }
+
 func (s emitting) Erasure(tx any) (erasestore.Store, error) {
-	statements, err := s.store.(erasestore.Source).Erasure(tx)
+	statements, err := parts.Of(s.store).Erasure.Erasure(tx)
 	return emittingErasure{statements}, err
 }
 

@@ -101,16 +101,13 @@ func endpointOf[Tx any](w *world, s storage.Store) endpoint {
 		Name: "receipt.request", Unscoped: true, Method: "POST", Path: "/receipts",
 		Errors: []*idempotency.Error{errDeclined}, Timeout: time.Minute, FinishWait: time.Minute,
 	}, nil,
-		func(ctx context.Context, tx Tx, p payload) (payload, error) {
-			return p, effect(ctx, tx, uuid.Nil)
-		},
-		func(ctx context.Context, tx Tx, p payload, opts ...jobs.Option) (jobs.Ref, error) {
+		func(ctx context.Context, tx Tx, p payload) (jobs.Args, error) {
 			data, _ := json.Marshal(p)
 			args, err := w.JobTypes()[0].Decode(data)
 			if err != nil {
-				return jobs.Ref{}, err
+				return nil, err
 			}
-			return jobs.Enqueue(ctx, w.store, tx, args, opts...)
+			return args, effect(ctx, tx, uuid.Nil)
 		}, idempotency.WithLogger(w.log), idempotency.WithObserver(w.reported))
 	return func(body []byte) (int, string) {
 		r := httptest.NewRequest(http.MethodPost, "/receipts", bytes.NewReader(body))

@@ -12,12 +12,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service/servicetest"
 )
 
@@ -58,11 +59,7 @@ type scheduled struct{ serviceStore }
 
 func (scheduled) JobTypes() []*jobs.Type { return []*jobs.Type{monthlyType} }
 
-func (s scheduled) EndDelay(ctx context.Context, e eventstore.EventStatus) error {
-	return s.serviceStore.(interface {
-		EndDelay(context.Context, eventstore.EventStatus) error
-	}).EndDelay(ctx, e)
-}
+func (s scheduled) Parts() storage.Parts { return storetest.WithCatalogue(s.serviceStore, s) }
 
 func newCalendar(t *testing.T, engine string) *calendar {
 	c := &calendar{chain: newChain(t, engine), then: func(tx, string) error { return nil }}

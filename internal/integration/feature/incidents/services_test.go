@@ -11,11 +11,14 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	runtimestore "github.com/outboxgen/outboxgen/runtime/store"
 	"github.com/outboxgen/outboxgen/runtime/store/pgstore"
 )
 
@@ -75,17 +78,26 @@ type store struct {
 	handlers binding.Set
 	// pool is shared among the catalogue's consumers. It is nil for the catalogue "three", because
 	// the fixture's own pool has three owners, and also serves jobs.
-	pool *pgstore.Outbox[pgx.Tx]
+	pool *runtimestore.Store[pgx.Tx]
 }
 
 func newStore(s setup, pool *pgxpool.Pool) *store {
 	st := &store{Store: events.NewStore(pool)}
 	if s.catalogue != "three" {
 		// Jobs count as one owner of the pool, and need none of the fixture's statements.
-		catalogue := pgstore.NewCatalogue(store.Settings{HasJobs: true}, pgstore.Queries{})
-		st.pool = pgstore.NewPgx(catalogue, pool, len(consumers[s.catalogue])-1)
+		catalogue := pgstore.NewCatalogue(runtimestore.Settings{HasJobs: true}, pgstore.Queries{})
+		st.pool = new(pgstore.NewPgx(catalogue, pool, len(consumers[s.catalogue])-1, nil))
 	}
 	return st
+}
+
+func (s *store) Parts() storage.Parts {
+	p := storetest.WithCatalogue(s.Store, s)
+	p.Relay = deaf{p.Relay}
+	if s.pool != nil {
+		p.Slots = s.pool.Parts().Slots
+	}
+	return p
 }
 
 func (s *store) DeclaredHandlers() binding.Set { return s.handlers }
@@ -97,11 +109,11 @@ func (s *store) InTx(
 	if s.pool == nil {
 		return s.Store.InTx(ctx, p)
 	}
-	return pgstore.Inbox[pgx.Tx]{Outbox: s.pool}.InTx(ctx, p)
+	return s.pool.InTx(ctx, p)
 }
 
 // Listen makes the service poll, because LISTEN would stop the simulated clock.
-func (*store) Listen(context.Context, eventstore.ListenParams) (eventstore.ListenResult, error) {
+func (deaf) Listen(context.Context, eventstore.ListenParams) (eventstore.ListenResult, error) {
 	return eventstore.ListenResult{}, eventstore.ErrUnsupported
 }
 
@@ -143,3 +155,5 @@ func (w *world) bind(s setup, st *store) binding.Set {
 	}
 	return set
 }
+
+type deaf struct{ eventstore.Relay }

@@ -15,6 +15,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
 
 var errRejected = outbox.Permanent(errors.New("rejected"))
@@ -39,10 +40,17 @@ func TestFindReportsOnlyDueRowsWithoutEvents(t *testing.T) {
 // interrupted calls a function before one of the searches for events.
 type interrupted struct {
 	*storetest.Store
+	rules    []reconcile.Rule
 	searches int
 	call     func()
 	elapsed  time.Duration // added to the database's clock
 }
+
+func interrupt(store reconcile.Store) *interrupted {
+	return &interrupted{Store: storetest.Of(store), rules: store.ReconcileRules()}
+}
+
+func (s *interrupted) ReconcileRules() []reconcile.Rule { return s.rules }
 
 func (s *interrupted) Parts() storage.Parts { return s.ReplacedBy(s) }
 
@@ -73,7 +81,9 @@ func TestFindFollowsEventsBetweenTables(t *testing.T) {
 				func() { w.run("dead replay --all --write --reason test", 0, "1 dead letter was") },
 				func() { w.relay(nil) },
 			} {
-				w.wantMissing(&interrupted{store: w.store, searches: searches, call: move}, missing)
+				s := interrupt(w.store)
+				s.searches, s.call = searches, move
+				w.wantMissing(s, missing)
 			}
 		}
 	})
@@ -83,7 +93,7 @@ func TestFindIgnoresRowsWhoseEventsExpireMeanwhile(t *testing.T) {
 	onEachEngine(t, func(w *world) {
 		w.must(w.enqueue(w.charge(w.store.ReconcileRules()[0].Retention - time.Hour)))
 		w.relay(nil)
-		s := &interrupted{store: w.store}
+		s := interrupt(w.store)
 		s.call = func() { w.exec(`DELETE FROM outbox_sent`); s.elapsed = 2 * time.Hour }
 		w.wantMissing(s, w.charge(time.Hour).String())
 	})

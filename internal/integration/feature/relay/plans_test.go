@@ -4,12 +4,16 @@ package relay_test
 
 import (
 	"encoding/json"
+	"reflect"
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/store/convert"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
+	storequery "github.com/outboxgen/outboxgen/internal/runtime/store/query"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storequeries"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -78,7 +82,7 @@ func (w *world) readCost(p eventstore.ReadParams) int {
 		limits = append(limits, int32(r.Limit))
 	}
 	// The parameters in the order of queries.ReadShards.
-	return w.pages(queries.PlanRead, w.statements().ReadShards, int64(p.MaxBytes), shards, afters,
+	return w.pages(queries.PlanRead, w.text("ReadShards"), int64(p.MaxBytes), shards, afters,
 		limits, p.Known)
 }
 
@@ -117,9 +121,9 @@ func TestPageOfAListReadsNoOtherRowsWithoutStatistics(t *testing.T) {
 
 	// The parameters are in the order of queries.FindEvents and queries.ListDeadMessages.
 	for list, pages := range map[string]int{
-		"events": w.pages(queries.PlanPage, w.statements().FindEventsWithoutRetention, 1000,
+		"events": w.pages(queries.PlanPage, w.text("FindEventsWithoutRetention"), 1000,
 			"pending", nil, first, 5000, first, far, "", "", "", 0, "", "", "", 50),
-		"messages": w.pages(queries.PlanPage, w.statements().ListDeadMessages, 1000,
+		"messages": w.pages(queries.PlanPage, w.text("ListDeadMessages"), 1000,
 			5000, "", nil, "", 0, "", "", "", first, far, "", "", 0, 50),
 	} {
 		if pages > 100 {
@@ -142,20 +146,21 @@ func TestDeadLettersAreFoundAmongMany(t *testing.T) {
 	list, err := w.store.ListDeadLetters(t.Context(), storage.ListDeadLettersParams{Limit: 2000})
 	w.must(err)
 	last := list.DeadLetters[len(list.DeadLetters)-1]
-	find := w.statements().FindEventsWithoutRetention
+	find := w.text("FindEventsWithoutRetention")
 	far := time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 	for _, believe := range []string{`SELECT 1`, `ANALYZE outbox_dead`} {
 		w.exec(believe)
-		for name, f := range map[string]query.FindEventsParams{
+		for name, f := range map[string]storequery.FindEventsParams{
 			"the first":       {},
 			"a later page":    {AfterAt: last.DiedAt, AfterSeq: last.Seq},
 			"a seldom type":   {Type: "seldom.died"},
 			"a key":           {Key: "key 77"},
 			"a key of a type": {Key: "key 250", Type: "seldom.died"},
-			"an id":           {Ids: []string{last.ID.String()}},
+			"an id":           {Ids: storequery.IDFilter{last.ID}},
 		} {
 			// The parameters in the order of queries.FindEvents.
-			pages := w.pages(queries.PlanWrite, find, 1000, "dead", f.Ids,
+			pages := w.pages(queries.PlanWrite, find, 1000, "dead",
+				convert.IDFilterToTexts(f.Ids),
 				f.AfterAt, f.AfterSeq, time.Time{}, far, "", "", f.Type, 0, "", f.Key, "", 10)
 			if pages > 50 {
 				t.Errorf("%s: 10 of 20000 dead letters touch %d pages, want 50 at most",
@@ -163,4 +168,11 @@ func TestDeadLettersAreFoundAmongMany(t *testing.T) {
 			}
 		}
 	}
+}
+
+// text returns the SQL of a query.
+func (w *world) text(name string) string {
+	method := storequeries.Method(w, name, w.statements())
+	result := method.Call([]reflect.Value{reflect.Zero(method.Type().In(0))})
+	return result[0].Interface().(storequery.Statement).Text
 }

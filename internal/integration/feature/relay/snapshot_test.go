@@ -4,6 +4,7 @@ package relay_test
 
 import (
 	"context"
+	storequery "github.com/outboxgen/outboxgen/internal/runtime/store/query"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -160,8 +161,8 @@ func TestCountOfWaitingMessagesReadsNoParkedOnes(t *testing.T) {
 	pages := func(state inboxstore.State) int {
 		e := &explainer{world: w, query: "CountDeadMessages", mode: "force_custom_plan"}
 		db := queries.New(searchExplainer{e}, w.statements())
-		_, _ = db.CountDeadMessages(t.Context(), query.CountDeadMessagesParams{
-			Consumer: "witness", MessageState: int32(state), Before: time.Now(), Most: 10_000,
+		_, _ = db.CountDeadMessages(t.Context(), storequery.CountDeadMessagesParams{
+			Consumer: "witness", MessageState: int(state), Before: time.Now(), Most: 10_000,
 		})
 		return e.pages
 	}

@@ -15,10 +15,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
+
 	owndb "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
 	"github.com/outboxgen/outboxgen/internal/testutil/storequeries"
 )
 
@@ -197,7 +200,7 @@ func (w *world) arguments() map[string]any {
 	}
 }
 
-func (w *world) statements() *outboxdb.Statements {
+func (w *world) statements() *queries.Statements {
 	return storequeries.Postgres(w, fixtures+"plain")
 }
 
@@ -215,7 +218,7 @@ func (w *world) explainAll() {
 
 		for _, mode := range []string{"force_generic_plan", "force_custom_plan"} {
 			e := &explainer{world: w, query: name, mode: mode}
-			method := storequeries.Method(w, name, owndb.New(e), outboxdb.New(e, statements))
+			method := storequeries.Method(w, name, owndb.New(e), queries.New(e, statements))
 			in := []reflect.Value{reflect.ValueOf(w.Context())}
 			if method.Type().NumIn() == 2 {
 				in = append(in, w.argument(arguments, name, method.Type().In(1)))
@@ -279,10 +282,40 @@ func (w *world) indexInPlaceOfKey(name string) int {
 	return 0
 }
 
+// converted returns an argument as the type that a query's function takes. The functions that sqlc
+// writes take pgx's types, and the runtime's own take plain ones.
+func converted(argument any, kind reflect.Type) reflect.Value {
+	v := reflect.ValueOf(argument)
+	if v.Type() == kind {
+		return v
+	}
+	switch a := argument.(type) {
+	case pgtype.UUID:
+		return converted(a.Bytes, kind)
+	case pgtype.Text:
+		return converted(a.String, kind)
+	case pgtype.Timestamptz:
+		return converted(a.Time, kind)
+	case string:
+		if kind.Kind() == reflect.Array {
+			return converted(uuid.MustParse(a), kind)
+		}
+	}
+
+	if v.Kind() != reflect.Slice || v.CanConvert(kind) {
+		return v.Convert(kind)
+	}
+	list := reflect.MakeSlice(kind, 0, v.Len())
+	for _, element := range v.Seq2() {
+		list = reflect.Append(list, converted(element.Interface(), kind.Elem()))
+	}
+	return list
+}
+
 // argument returns a value for a parameter of a method.
 func (w *world) argument(values map[string]any, method string, kind reflect.Type) reflect.Value {
 	w.Helper()
-	value := func(name string) reflect.Value {
+	value := func(name string, kind reflect.Type) reflect.Value {
 		v, ok := values[method+"."+name]
 		if !ok {
 			v, ok = values[name]
@@ -290,15 +323,15 @@ func (w *world) argument(values map[string]any, method string, kind reflect.Type
 		if !ok {
 			w.Fatalf("there is no value for %s of %s: add one", name, method)
 		}
-		return reflect.ValueOf(v)
+		return converted(v, kind)
 	}
 	if kind.Kind() != reflect.Struct || kind == reflect.TypeFor[pgtype.UUID]() ||
 		kind == reflect.TypeFor[time.Time]() {
-		return value(method)
+		return value(method, kind)
 	}
 	params := reflect.New(kind).Elem()
 	for i := range kind.NumField() {
-		params.Field(i).Set(value(kind.Field(i).Name))
+		params.Field(i).Set(value(kind.Field(i).Name, kind.Field(i).Type))
 	}
 	return params
 }
@@ -313,12 +346,12 @@ type explainer struct {
 }
 
 func (e *explainer) Exec(_ context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
-	e.explain(outboxdb.PlanWrite, sql, args)
+	e.explain(queries.PlanWrite, sql, args)
 	return pgconn.CommandTag{}, pgx.ErrNoRows
 }
 
 func (e *explainer) Query(_ context.Context, sql string, args ...any) (pgx.Rows, error) {
-	e.explain(outboxdb.PlanRead, sql, args)
+	e.explain(queries.PlanRead, sql, args)
 	return nil, pgx.ErrNoRows
 }
 
@@ -346,7 +379,7 @@ func (e *explainer) explain(planned, sql string, args []any) {
 		"RedispatchSet", "LockStoredMessage", "KeepCopiedEvent":
 		planned = "SELECT 1"
 	case "DeleteEvents", "MoveEventsToSent", "RetryEvents": // as long as there is no dead letter
-		planned = outboxdb.PlanSettle
+		planned = queries.PlanSettle
 	}
 	literals := make([]string, len(args))
 	for i, arg := range args {

@@ -1,8 +1,6 @@
 package postgres
 
 import (
-	"context"
-	"database/sql"
 	"errors"
 	"testing"
 
@@ -30,27 +28,6 @@ func TestEachVersionAndEncodingIsAcceptedOrRefused(t *testing.T) {
 		isHopeless := errors.Is(err, eventstore.ErrUnusable)
 		if (err != nil) != test.isRefused || isHopeless != test.isHopeless {
 			t.Errorf("%+v: got %v", test, err)
-		}
-	}
-}
-
-func TestACallJoinsOnlyATransactionThatIsStrictEnough(t *testing.T) {
-	for name, strictest := range map[string]sql.IsolationLevel{
-		"read uncommitted": sql.LevelReadCommitted, // which PostgreSQL treats as read committed
-		"read committed":   sql.LevelReadCommitted, "READ-COMMITTED": sql.LevelReadCommitted,
-		"repeatable read": sql.LevelRepeatableRead, "REPEATABLE-READ": sql.LevelRepeatableRead,
-		"serializable": sql.LevelSerializable, "SERIALIZABLE": sql.LevelSerializable,
-		"": sql.LevelSerializable, // the level is not known
-	} {
-		levelOf := func(context.Context, any) (string, error) { return name, nil }
-		for _, level := range []sql.IsolationLevel{
-			sql.LevelDefault, sql.LevelReadCommitted, sql.LevelRepeatableRead,
-			sql.LevelSerializable,
-		} {
-			err := checkJoinedLevel(t.Context(), nil, level, levelOf)
-			if (err == nil) != (level <= strictest) {
-				t.Errorf("%v inside %q: got %v", level, name, err)
-			}
 		}
 	}
 }

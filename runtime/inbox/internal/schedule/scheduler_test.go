@@ -31,7 +31,7 @@ func withConsumer(t *testing.T, connections int, cancelAfter time.Duration, test
 	synctest.Test(t, func(t *testing.T) {
 		c := &consumer{T: t, slots: handlertx.NewSlots(func() int { return connections })}
 		c.Consumer, c.CancelAfter = "books", cancelAfter
-		c.slots.Reveal(c.Pool.Attach(handlertx.Options{}))
+		c.Pool = c.slots
 		test(c)
 	})
 }
