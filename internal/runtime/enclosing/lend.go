@@ -29,7 +29,7 @@ func insideLend() bool {
 	}
 	for frames := runtime.CallersFrames(callers[:n]); ; {
 		frame, more := frames.Next()
-		found := strings.HasSuffix(frame.Function, "/internal/enclosing.(*Tx).Lend")
+		found := strings.HasSuffix(frame.Function, "/enclosing.(*Tx).Lend")
 		if found || !more {
 			return found
 		}

@@ -98,6 +98,7 @@ func caller() string {
 	for {
 		f, more := frames.Next()
 		ours := strings.HasPrefix(f.Function, "github.com/outboxgen/outboxgen/runtime/") ||
+			strings.HasPrefix(f.Function, "github.com/outboxgen/outboxgen/internal/runtime/") ||
 			strings.HasSuffix(f.File, ".gen.go")
 		if !ours || !more {
 			return fmt.Sprint(f.File, ":", f.Line)
