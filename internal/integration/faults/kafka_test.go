@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
@@ -122,7 +123,8 @@ func (c kafkaClient) brokers() kgo.Opt { return kgo.SeedBrokers(strings.Split(st
 func (c kafkaClient) Close() {}
 
 func (c kafkaClient) publisher() (outbox.BatchPublisher, error) {
-	return outboxkafka.NewPublisher([]kgo.Opt{c.brokers()}, outboxkafka.PublisherConfig{})
+	return transporttest.OpenPublisher(
+		outboxkafka.NewTransport([]kgo.Opt{c.brokers()}, outboxkafka.TransportConfig{}))
 }
 
 // subscriber has a short RebalanceTimeout. Unlike Kafka, kfake forgets a member that waits for a
@@ -131,9 +133,11 @@ func (c kafkaClient) publisher() (outbox.BatchPublisher, error) {
 func (c kafkaClient) subscriber(
 	_ context.Context, h inbox.Handler, config subscribe.Config,
 ) (runner, error) {
-	return outboxkafka.NewSubscriber([]kgo.Opt{
-		c.brokers(), kgo.ConsumerGroup(durable), kgo.ConsumeTopics(kafkaTopic),
+	over := outboxkafka.NewTransport([]kgo.Opt{
+		c.brokers(),
 		kgo.SessionTimeout(2 * time.Second), kgo.HeartbeatInterval(200 * time.Millisecond),
 		kgo.RebalanceTimeout(2 * time.Second),
-	}, h, config)
+	}, outboxkafka.TransportConfig{})
+	group := transporttest.Group{Name: durable, Topics: []string{kafkaTopic}}
+	return group.Subscribe(over, h, config)
 }

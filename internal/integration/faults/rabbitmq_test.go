@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/rabbitmqenv"
-	"github.com/outboxgen/outboxgen/internal/wired"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxrabbitmq "github.com/outboxgen/outboxgen/runtime/publish/rabbitmq"
@@ -25,8 +25,8 @@ func TestServersFaultsOnRabbitMQ(t *testing.T) {
 	t.Parallel()
 	b := rabbitBroker{rabbitmqenv.New(t, rabbitmqenv.Default())}
 	for _, name := range []string{durable, "audit"} {
-		must(t, outboxrabbitmq.EnsureQueue(t.Context(), b.direct(),
-			wired.Queue{Name: name, Topics: []string{"things"}}))
+		queue := transporttest.Group{Name: name, Topics: []string{"things"}}
+		must(t, queue.Ensure(t.Context(), rabbitTransport(b.direct())))
 	}
 	must(t, b.SyncTopology(t.Context()))
 	runWithReplicas(t, func(*world) broker { return b })
@@ -75,10 +75,14 @@ func (b rabbitBroker) state() string {
 
 func (b rabbitBroker) messages(w *world) []message {
 	var a auditor
-	s, err := outboxrabbitmq.NewSubscriber(b.direct(), &a,
-		wired.Subscription{Queue: wired.Queue{Name: "audit"}})
+	queue := transporttest.Group{Name: "audit"}
+	s, err := queue.Subscribe(rabbitTransport(b.direct()), &a, subscribe.Config{})
 	must(w.T, err)
 	return a.start(w, s, func() int { return b.count(w, "audit") })()
+}
+
+func rabbitTransport(server outboxrabbitmq.Server) *outboxrabbitmq.Transport {
+	return outboxrabbitmq.NewTransport(server, outboxrabbitmq.TransportConfig{})
 }
 
 // rabbitClient is a URL.
@@ -91,13 +95,11 @@ func (c rabbitClient) server() outboxrabbitmq.Server {
 func (rabbitClient) Close() {}
 
 func (c rabbitClient) publisher() (outbox.BatchPublisher, error) {
-	return outboxrabbitmq.NewPublisher(c.server(), outboxrabbitmq.PublisherConfig{})
+	return transporttest.OpenPublisher(rabbitTransport(c.server()))
 }
 
 func (c rabbitClient) subscriber(
 	_ context.Context, h inbox.Handler, config subscribe.Config,
 ) (runner, error) {
-	return outboxrabbitmq.NewSubscriber(c.server(), h, wired.Subscription{
-		Queue: wired.Queue{Name: durable}, Subscriber: config,
-	})
+	return transporttest.Group{Name: durable}.Subscribe(rabbitTransport(c.server()), h, config)
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/motoenv"
-	"github.com/outboxgen/outboxgen/internal/wired"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxsqs "github.com/outboxgen/outboxgen/runtime/publish/sqs"
@@ -34,8 +34,7 @@ func TestServersFaultsOnSQS(t *testing.T) {
 	t.Parallel()
 	b := sqsBroker{Account: motoenv.New(t).NewAccount(t)}
 	for _, name := range []string{durable, "audit"} {
-		must(t, outboxsqs.EnsureQueue(t.Context(), b.direct().account,
-			wired.SQSQueue{Name: outboxsqs.Name(name), Topics: []string{"things"}}))
+		must(t, sqsQueue(name).Ensure(t.Context(), b.direct().transport()))
 	}
 	runWithReplicas(t, func(w *world) broker {
 		b.finishAudit = b.startAudit(w)
@@ -116,8 +115,20 @@ type sqsClient struct{ account outboxsqs.Account }
 
 func (sqsClient) Close() {}
 
+func (c sqsClient) transport() *outboxsqs.Transport {
+	return outboxsqs.NewTransport(c.account, outboxsqs.TransportConfig{
+		Subscriber: outboxsqs.SubscriberConfig{
+			VisibilityTimeout: 3 * time.Second, WaitTime: time.Second,
+		},
+	})
+}
+
+func sqsQueue(name string) transporttest.Group {
+	return transporttest.Group{Name: name, Topics: []string{"things"}}
+}
+
 func (c sqsClient) publisher() (outbox.BatchPublisher, error) {
-	return outboxsqs.NewPublisher(c.account, outboxsqs.PublisherConfig{})
+	return transporttest.OpenPublisher(c.transport())
 }
 
 func (c sqsClient) subscriber(
@@ -128,9 +139,6 @@ func (c sqsClient) subscriber(
 
 func (c sqsClient) open(
 	queue string, h inbox.Handler, config subscribe.Config,
-) (wired.QueueSubscriber, error) {
-	return outboxsqs.NewSubscriber(c.account, h, outboxsqs.SubscriberConfig{
-		Queue: wired.SQSQueue{Name: outboxsqs.Name(queue)}, Subscriber: config,
-		VisibilityTimeout: 3 * time.Second, WaitTime: time.Second,
-	})
+) (transporttest.Subscriber, error) {
+	return sqsQueue(queue).Subscribe(c.transport(), h, config)
 }

@@ -15,13 +15,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 const topic, group = "orders", "stock"
@@ -69,9 +70,13 @@ func (ignoring) Handle(context.Context, *outbox.Message) (inbox.Outcome, error) 
 	return inbox.OutcomeIgnored, nil
 }
 
-func (g *kafkaGroup) subscribe() (wired.Subscriber, *servicetest.Task) {
-	options := append(g.options(), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic))
-	s, err := outboxkafka.NewSubscriber(options, ignoring{}, outboxkafka.SubscriberConfig{
+func (g *kafkaGroup) transport() *outboxkafka.Transport {
+	return outboxkafka.NewTransport(g.options(), outboxkafka.TransportConfig{})
+}
+
+func (g *kafkaGroup) subscribe() (transporttest.Subscriber, *servicetest.Task) {
+	consumer := transporttest.Group{Name: group, Topics: []string{topic}}
+	s, err := consumer.Subscribe(g.transport(), ignoring{}, subscribe.Config{
 		Logger: slog.New(slog.NewTextHandler(g.Output(), nil)),
 	})
 	must(g, err)
@@ -87,7 +92,7 @@ func TestKafkaMemberLeavesASilentRequestToJoin(t *testing.T) {
 			s, _ := g.subscribe()
 			eventually.Receive(t, "the request", silenced)
 
-			p, err := outboxkafka.NewPublisher(g.options(), outboxkafka.PublisherConfig{})
+			p, err := transporttest.OpenClosingPublisher(g.transport())
 			must(t, err)
 			defer p.Close()
 			must(t, p.Publish(t.Context(), &outbox.Message{

@@ -8,10 +8,11 @@ import (
 
 	"github.com/outboxgen/outboxgen/examples/demo/play"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
+	"github.com/outboxgen/outboxgen/runtime/transport"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -140,17 +141,21 @@ func (s *kafkaServer) Deduplication() (string, time.Duration) {
 
 type kafkaClient struct {
 	brokers   kgo.Opt
-	publisher wired.ClosingPublisher
+	transport *outboxkafka.Transport
 }
 
 func connectKafka(url string) (play.Client, error) {
 	brokers := kgo.SeedBrokers(strings.Split(url, ",")...)
-	publisher, err := outboxkafka.NewPublisher([]kgo.Opt{brokers},
-		outboxkafka.PublisherConfig{DeliveryTimeout: deliveryTimeout})
-	return &kafkaClient{brokers, publisher}, err
+	over := outboxkafka.NewTransport([]kgo.Opt{
+		brokers, kgo.SessionTimeout(play.AckWait), kgo.HeartbeatInterval(play.AckWait / 10),
+		kgo.RebalanceTimeout(play.AckWait),
+	}, outboxkafka.TransportConfig{
+		Publisher: outboxkafka.PublisherConfig{DeliveryTimeout: deliveryTimeout},
+	})
+	return &kafkaClient{brokers, over}, nil
 }
 
-func (c *kafkaClient) Close() { c.publisher.Close() }
+func (c *kafkaClient) Close() { _ = c.transport.Close() }
 
 func (c *kafkaClient) Publish(ctx context.Context, data string) error {
 	client, err := kgo.NewClient(c.brokers)
@@ -162,14 +167,16 @@ func (c *kafkaClient) Publish(ctx context.Context, data string) error {
 		&kgo.Record{Topic: play.OrderTopic, Value: []byte(data)}).FirstErr()
 }
 
-func (c *kafkaClient) Publisher() (outbox.Publisher, error) { return c.publisher, nil }
+func (c *kafkaClient) Publisher() (outbox.Publisher, error) {
+	return c.transport.Publisher(context.Background(), transport.Topology{})
+}
 
 func (c *kafkaClient) Subscribe(ctx context.Context, inventory inbox.Handler) error {
-	subscriber, err := outboxkafka.NewSubscriber([]kgo.Opt{
-		c.brokers, kgo.ConsumerGroup(group), kgo.ConsumeTopics(play.OrderTopic),
-		kgo.SessionTimeout(play.AckWait), kgo.HeartbeatInterval(play.AckWait / 10),
-		kgo.RebalanceTimeout(play.AckWait),
-	}, inventory, outboxkafka.SubscriberConfig{})
+	consumer := transport.Consumer{
+		Name: group, Group: group, Topics: []string{play.OrderTopic}, Handler: inventory,
+	}
+	topology := transport.Topology{Consumers: []transport.Consumer{consumer}}
+	subscriber, err := c.transport.Subscriber(ctx, topology, consumer, subscribe.Config{})
 	if err != nil {
 		return err
 	}

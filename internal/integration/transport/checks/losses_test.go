@@ -23,10 +23,10 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/rabbitmqenv"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/redisenv"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -112,8 +112,8 @@ func lossyKafka(t *testing.T) lossyBroker {
 	admin, err := kadm.NewOptClient(options...)
 	check(t, err)
 	t.Cleanup(admin.Close)
-	topic := wired.Topic{Name: things, Partitions: 2}
-	check(t, outboxkafka.EnsureTopic(t.Context(), options, topic))
+	creator := outboxkafka.NewTransport(options, outboxkafka.TransportConfig{Partitions: 2})
+	check(t, transporttest.EnsureTopics(t.Context(), creator, things))
 	return lossyBroker{
 		open: func(accept bool) transport.Transport {
 			config := outboxkafka.TransportConfig{Partitions: 1, AcceptLoss: accept}

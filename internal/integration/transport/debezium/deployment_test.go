@@ -18,14 +18,15 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/captured/events"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/apachekafka"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 // deployment is a world with Kafka, Kafka Connect and two consumers.
@@ -55,10 +56,8 @@ func deploy(t *testing.T) *deployment {
 	d.exec(`CREATE TABLE effect (at serial, consumer text, id uuid, key text, n bigint);
 		CREATE ROLE debezium LOGIN REPLICATION PASSWORD 'test';
 		GRANT USAGE ON SCHEMA shop TO debezium; GRANT SELECT ON shop.app_outbox TO debezium`)
-	for _, topic := range []string{"things", "stray-things.v1", d.store.HeartbeatTopic()} {
-		d.must(outboxkafka.EnsureTopic(t.Context(), d.brokers,
-			wired.Topic{Name: topic, Partitions: 3}))
-	}
+	d.must(transporttest.EnsureTopics(t.Context(), d.transport(),
+		"things", "stray-things.v1", d.store.HeartbeatTopic()))
 	d.config, err = apachekafka.ConnectorConfig(fixtures.Connector, db.URL)
 	d.must(err)
 	d.config["database.user"], d.config["database.password"] = "debezium", "test"
@@ -96,17 +95,21 @@ func (d *deployment) consume(name string) {
 			VALUES ($1, $2, $3, ($4::json ->> 'n')::bigint)`, name, m.ID, m.Key, m.Payload)
 		return err
 	}
-	s, err := outboxkafka.NewSubscriber(
-		append(d.brokers, kgo.ConsumerGroup(name), kgo.ConsumeTopics("things", "stray-things.v1")),
+	group := transporttest.Group{Name: name, Topics: []string{"things", "stray-things.v1"}}
+	s, err := group.Subscribe(d.transport(),
 		inbox.New(name, d.store, map[string]inbox.Route[pgx.Tx]{
 			"thing.happened@1": route, "thing.happened@2": route, "stray.happened@1": route,
-		}), outboxkafka.SubscriberConfig{Logger: d.log})
+		}), subscribe.Config{Logger: d.log})
 	d.must(err)
 	servicetest.Go(d, s.Run)
 }
 
+func (d *deployment) transport() *outboxkafka.Transport {
+	return outboxkafka.NewTransport(d.brokers, outboxkafka.TransportConfig{Partitions: 3})
+}
+
 func (d *deployment) startRelay() (stop func()) {
-	p, err := outboxkafka.NewPublisher(d.brokers, outboxkafka.PublisherConfig{})
+	p, err := transporttest.OpenClosingPublisher(d.transport())
 	d.must(err)
 	d.Cleanup(p.Close)
 	return d.relay(p)

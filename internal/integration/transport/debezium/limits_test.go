@@ -23,10 +23,10 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/captured/events"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/operate"
@@ -98,8 +98,8 @@ func (c *cluster) capture() {
 
 // limit creates the topic things if necessary, and sets its max.message.bytes.
 func (c *cluster) limit(bytes int) {
-	c.must(outboxkafka.EnsureTopic(c.Context(), c.brokers,
-		wired.Topic{Name: "things", Partitions: 1}))
+	over := outboxkafka.NewTransport(c.brokers, outboxkafka.TransportConfig{Partitions: 1})
+	c.must(transporttest.EnsureTopics(c.Context(), over, "things"))
 	answers, err := c.admin.AlterTopicConfigs(c.Context(),
 		[]kadm.AlterConfig{{Name: "max.message.bytes", Value: new(strconv.Itoa(bytes))}}, "things")
 	c.must(err)

@@ -18,10 +18,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/apachekafka"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 func apacheSite(t *testing.T, c *apachekafka.Cluster, partitions int) *site {
@@ -105,8 +106,7 @@ func TestServersKilledLeaderPreservesEventsAndOrder(t *testing.T) {
 		applied: map[outbox.ID]bool{}, handling: map[outbox.ID]bool{}, next: map[string]int{},
 	}
 	for range 2 {
-		s.w.start(t, outboxkafka.SubscriberConfig{}, l,
-			kgo.ConsumerGroup(s.name), kgo.ConsumeTopics(s.name))
+		s.w.startIn(t, groupOf(s.name, s.name), subscribe.Config{}, l)
 	}
 	p := s.w.publisher(t)
 	var killing sync.WaitGroup
@@ -140,7 +140,8 @@ func TestServersKilledLeaderPreservesEventsAndOrder(t *testing.T) {
 
 	t.Run("a topic created meanwhile has three replicas", func(t *testing.T) {
 		name := apacheSite(t, c, 1).name
-		check(t, outboxkafka.EnsureTopic(t.Context(), []kgo.Opt{s.w.brokers()},
-			wired.Topic{Name: name, Partitions: 1, Replicas: 3}))
+		over := s.w.transport(outboxkafka.TransportConfig{Partitions: 1, Replicas: 3})
+		check(t, transporttest.EnsureTopics(t.Context(), over, name))
+		check(t, transporttest.CheckTopics(t.Context(), over, name))
 	})
 }

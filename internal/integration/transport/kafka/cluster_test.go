@@ -9,17 +9,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"github.com/outboxgen/outboxgen/internal/wired"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
 )
 
 // Metadata lists only live brokers: two of three during a rolling restart.
-func TestEnsureTopicKeepsClusterDefaultsWhileABrokerIsDown(t *testing.T) {
+func TestEnsureKeepsClusterDefaultsWhileABrokerIsDown(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, kfake.NumBrokers(2), kfake.BrokerConfigs(map[string]string{
 		"default.replication.factor": "3", "min.insync.replicas": "2",
@@ -37,11 +36,10 @@ func TestEnsureTopicKeepsClusterDefaultsWhileABrokerIsDown(t *testing.T) {
 }
 
 func (w *world) ensureReturns(t *testing.T) error {
-	return outboxkafka.EnsureTopic(t.Context(), []kgo.Opt{w.brokers()},
-		wired.Topic{Name: "returns", Partitions: 1})
+	return w.ensure(t, "returns", 1)
 }
 
-func TestEnsureTopicProbesDefaultsThatItCannotRead(t *testing.T) {
+func TestEnsureProbesDefaultsThatItCannotRead(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, kfake.NumBrokers(2))
 	w.Cluster().Fault(kfake.Fault{
@@ -60,7 +58,7 @@ func TestEnsureTopicProbesDefaultsThatItCannotRead(t *testing.T) {
 	check(t, w.ensureReturns(t))
 }
 
-func TestEnsureTopicOmitsForbiddenSettingsAndChecksTheResult(t *testing.T) {
+func TestEnsureOmitsForbiddenSettingsAndChecksTheResult(t *testing.T) {
 	t.Parallel()
 	for inherited, wantError := range map[string]bool{"false": false, "true": true} {
 		const unclean = "unclean.leader.election.enable"
@@ -83,27 +81,26 @@ func TestEnsureTopicOmitsForbiddenSettingsAndChecksTheResult(t *testing.T) {
 					kmsg.CreateTopicsRequestTopicConfig{Name: unclean, Value: &inherited})
 				return nil, nil, false
 			})
-		if err := w.ensureReturns(t); (err != nil) != wantError ||
-			errors.Is(err, kerr.PolicyViolation) {
+		check(t, w.ensureReturns(t))
+		if err := w.problems(t, "returns"); (err != nil) != wantError {
 			t.Errorf("with a default of %s: got %v", inherited, err)
 		}
 	}
 }
 
 // Another process has just created the topic. This broker does not know about it yet.
-func TestEnsureTopicWaitsForConcurrentCreation(t *testing.T) {
+func TestEnsureWaitsForConcurrentCreation(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	config := wired.Topic{Name: "returns", Partitions: 1}
-	check(t, outboxkafka.EnsureTopic(t.Context(), []kgo.Opt{w.brokers()}, config))
+	check(t, w.ensureReturns(t))
 	w.Cluster().Fault(kfake.Fault{
 		Keys: []kmsg.Key{kmsg.Metadata}, Topic: "returns", Err: kerr.UnknownTopicOrPartition,
 		Count: 3,
 	})
-	check(t, outboxkafka.EnsureTopic(t.Context(), []kgo.Opt{w.brokers()}, config))
+	check(t, w.ensureReturns(t))
 }
 
-func TestEnsureTopicReportsTheBrokersReason(t *testing.T) {
+func TestEnsureReportsTheBrokersReason(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	reason := "the replication factor has to be 3"
@@ -115,8 +112,8 @@ func TestEnsureTopicReportsTheBrokersReason(t *testing.T) {
 			}
 			return answer, nil, true
 		})
-	err := outboxkafka.EnsureTopic(t.Context(), []kgo.Opt{w.brokers()},
-		wired.Topic{Name: "returns", Partitions: 1, Replicas: 1})
+	over := w.transport(outboxkafka.TransportConfig{Partitions: 1, Replicas: 1})
+	err := transporttest.EnsureTopics(t.Context(), over, "returns")
 	if err == nil || !strings.Contains(err.Error(), reason) {
 		t.Errorf("got %v", err)
 	}
@@ -129,8 +126,7 @@ func TestTopicChecksWorkWithoutDescribeConfigs(t *testing.T) {
 	w := newWorld(t, kfake.MaxVersions(versions))
 	w.publish(t, event("k", "{}"))
 	check(t, errors.Join(w.publisher(t).CheckTopic(t.Context(), topic),
-		outboxkafka.EnsureTopic(t.Context(), []kgo.Opt{w.brokers()},
-			wired.Topic{Name: topic, Partitions: 1})))
+		w.ensure(t, topic, 1), w.problems(t, topic)))
 }
 
 // These answers are about the client's settings. No event is to blame for them.
@@ -152,7 +148,7 @@ func TestUnsupportedCodecCostsNoAttempt(t *testing.T) {
 }
 
 // The cluster allows unclean elections by default, and a topic inherits its defaults.
-func TestEnsureTopicOverridesUncleanElections(t *testing.T) {
+func TestEnsureOverridesUncleanElections(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	const unclean = "unclean.leader.election.enable"
@@ -169,8 +165,7 @@ func TestEnsureTopicOverridesUncleanElections(t *testing.T) {
 			return nil, nil, false
 		})
 	for start := 1; start <= 2; start++ {
-		if err := outboxkafka.EnsureTopic(t.Context(), []kgo.Opt{w.brokers()},
-			wired.Topic{Name: "returns", Partitions: 1}); err != nil {
+		if err := errors.Join(w.ensureReturns(t), w.problems(t, "returns")); err != nil {
 			t.Errorf("start %d of the service: %v", start, err)
 		}
 	}

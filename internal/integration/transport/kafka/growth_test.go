@@ -20,6 +20,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 // growing is a broker in simulated time, whose topic starts with two partitions.
@@ -47,7 +48,7 @@ func (g *growing) subscribe(t *testing.T, options ...kgo.Opt) {
 		g.read.Store(m.ID, true)
 		return nil
 	})
-	g.start(t, outboxkafka.SubscriberConfig{}, handler,
+	g.start(t, subscribe.Config{}, handler,
 		append(options, g.dialer, kgo.HeartbeatInterval(3*time.Second))...)
 }
 

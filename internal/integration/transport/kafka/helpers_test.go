@@ -20,13 +20,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 const (
@@ -67,10 +68,28 @@ func (w *world) connect(t testing.TB, options ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-func (w *world) publisher(t testing.TB, options ...kgo.Opt) wired.ClosingPublisher {
+// transport returns a transport to the cluster.
+func (w *world) transport(
+	config outboxkafka.TransportConfig, options ...kgo.Opt,
+) *outboxkafka.Transport {
+	return outboxkafka.NewTransport(append([]kgo.Opt{w.brokers()}, options...), config)
+}
+
+// ensure creates a topic if it is missing.
+func (w *world) ensure(t testing.TB, name string, partitions int) error {
+	over := w.transport(outboxkafka.TransportConfig{Partitions: partitions})
+	return transporttest.EnsureTopics(t.Context(), over, name)
+}
+
+// problems returns the problems that the transport's Check finds with a topic.
+func (w *world) problems(t testing.TB, name string) error {
+	return transporttest.CheckTopics(t.Context(), w.transport(outboxkafka.TransportConfig{}), name)
+}
+
+func (w *world) publisher(t testing.TB, options ...kgo.Opt) transporttest.ClosingPublisher {
 	t.Helper()
-	p, err := outboxkafka.NewPublisher(append([]kgo.Opt{w.brokers()}, options...),
-		outboxkafka.PublisherConfig{})
+	p, err := transporttest.OpenClosingPublisher(
+		w.transport(outboxkafka.TransportConfig{}, options...))
 	check(t, err)
 	t.Cleanup(p.Close)
 	return p
@@ -177,7 +196,7 @@ func (f handlerFunc) Handle(ctx context.Context, m *outbox.Message) (inbox.Outco
 
 // running is a subscriber at work.
 type running struct {
-	wired.Subscriber
+	transporttest.Subscriber
 	*servicetest.Task
 	log *lockedBuffer
 }
@@ -195,7 +214,19 @@ func (r *running) untilLag(t *testing.T, want int64) {
 
 // start runs a subscriber to topic until the test ends, or Stop is called.
 func (w *world) start(
-	t *testing.T, cfg outboxkafka.SubscriberConfig, h inbox.Handler, options ...kgo.Opt,
+	t *testing.T, cfg subscribe.Config, h inbox.Handler, options ...kgo.Opt,
+) *running {
+	t.Helper()
+	return w.startIn(t, groupOf(group, topic), cfg, h, options...)
+}
+
+func groupOf(name string, topics ...string) transporttest.Group {
+	return transporttest.Group{Name: name, Topics: topics}
+}
+
+// startIn is start for another group or other topics.
+func (w *world) startIn(
+	t *testing.T, g transporttest.Group, cfg subscribe.Config, h inbox.Handler, options ...kgo.Opt,
 ) *running {
 	t.Helper()
 	r := &running{log: &lockedBuffer{}}
@@ -203,11 +234,9 @@ func (w *world) start(
 	if cfg.MaxRetryDelay == 0 {
 		cfg.MinRetryDelay, cfg.MaxRetryDelay = 20*time.Millisecond, 100*time.Millisecond
 	}
+	options = append([]kgo.Opt{kgo.HeartbeatInterval(200 * time.Millisecond)}, options...)
 	var err error
-	r.Subscriber, err = outboxkafka.NewSubscriber(append([]kgo.Opt{
-		w.brokers(), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic),
-		kgo.HeartbeatInterval(200 * time.Millisecond),
-	}, options...), h, cfg)
+	r.Subscriber, err = g.Subscribe(w.transport(outboxkafka.TransportConfig{}, options...), h, cfg)
 	check(t, err)
 	r.Task = servicetest.Launch(t, r.Run)
 	return r

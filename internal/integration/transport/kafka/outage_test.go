@@ -22,7 +22,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 // TestAnOutageIsReported runs in simulated time, because it waits for the end of the member's
@@ -65,7 +65,7 @@ func testOutage(t *testing.T, length time.Duration, options ...kgo.Opt) {
 	cluster := startCluster()
 	w := &world{addresses: cluster.ListenAddrs()}
 	handled := make(chan outbox.ID, 2)
-	r := w.start(t, outboxkafka.SubscriberConfig{}, handing(handled), append(options, dialler)...)
+	r := w.start(t, subscribe.Config{}, handing(handled), append(options, dialler)...)
 	deliver := func() {
 		m := event("k", "{}")
 		check(t, w.publisher(t, dialler).Publish(t.Context(), m))

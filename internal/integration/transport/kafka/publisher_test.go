@@ -24,6 +24,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 func TestPublisher(t *testing.T) {
@@ -38,7 +39,7 @@ func conformOn(t *testing.T, open func(*testing.T) venue) {
 		v := open(t)
 		w := v.w
 		received := make(chan outbox.Message)
-		w.start(t, outboxkafka.SubscriberConfig{DrainTimeout: 1}, handlerFunc(
+		w.startIn(t, v.consumer(), subscribe.Config{DrainTimeout: 1}, handlerFunc(
 			func(ctx context.Context, m *outbox.Message) error {
 				select {
 				case received <- *m:
@@ -46,7 +47,7 @@ func conformOn(t *testing.T, open func(*testing.T) venue) {
 				case <-ctx.Done():
 					return ctx.Err()
 				}
-			}), v.consuming()...)
+			}), kgo.WithHooks(v))
 		return conformance.PublisherHarness{
 			Publisher: redirected{w.publisher(t, kgo.ProducerBatchMaxBytes(maxBytes)), v.topic},
 			Receive: func(ctx context.Context, n int) (messages []outbox.Message, err error) {
@@ -117,14 +118,16 @@ func TestOptionsCannotBreakPromises(t *testing.T) {
 		if name == "RequiredAcks" { // which the client itself refuses if it is idempotent
 			options = append(options, kgo.DisableIdempotentWrite())
 		}
-		_, err := outboxkafka.NewPublisher(options, outboxkafka.PublisherConfig{})
+		_, err := transporttest.OpenPublisher(
+			outboxkafka.NewTransport(options, outboxkafka.TransportConfig{}))
 		if err == nil || !strings.Contains(err.Error(), "leave it out") {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}
 	for _, timeout := range []time.Duration{-1, time.Millisecond, time.Hour} {
-		config := outboxkafka.PublisherConfig{DeliveryTimeout: timeout}
-		_, err := outboxkafka.NewPublisher(nil, config)
+		var config outboxkafka.TransportConfig
+		config.Publisher.DeliveryTimeout = timeout
+		_, err := transporttest.OpenPublisher(outboxkafka.NewTransport(nil, config))
 		if err == nil || !strings.Contains(err.Error(), fmt.Sprint("Timeout is ", timeout)) {
 			t.Errorf("a DeliveryTimeout of %v: got %v", timeout, err)
 		}
@@ -325,8 +328,9 @@ func TestSilentBrokersAreUnreachable(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.silence(t)
-	p, err := outboxkafka.NewPublisher([]kgo.Opt{w.brokers()},
-		outboxkafka.PublisherConfig{DeliveryTimeout: time.Second})
+	p, err := transporttest.OpenClosingPublisher(w.transport(outboxkafka.TransportConfig{
+		Publisher: outboxkafka.PublisherConfig{DeliveryTimeout: time.Second},
+	}))
 	check(t, err)
 	defer p.Close()
 	if err := p.Publish(t.Context(), event("k", "{}")); !errors.Is(err, outbox.ErrUnreachable) {

@@ -18,7 +18,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 // ledger is an inbox in memory that all members share. The payload of an event is its number in its
@@ -91,7 +91,7 @@ func TestMembersComeAndGoAtRandom(t *testing.T) {
 	}
 	join := func() (*running, *cable) {
 		line := &cable{}
-		return w.start(t, outboxkafka.SubscriberConfig{}, l, kgo.Dialer(line.dial),
+		return w.start(t, subscribe.Config{}, l, kgo.Dialer(line.dial),
 			kgo.SessionTimeout(time.Second), kgo.RebalanceTimeout(time.Second)), line
 	}
 	r, line := join()

@@ -16,7 +16,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 // TestTLSAndSASL also has a message refused, for which the publisher connects a second time.
@@ -42,7 +42,7 @@ func TestTLSAndSASL(t *testing.T) {
 		t.Errorf("got %v, want only the second message refused", errs)
 	}
 	got := make(chan outbox.ID, 10)
-	w.start(t, outboxkafka.SubscriberConfig{}, handing(got), secure("admin")...)
+	w.start(t, subscribe.Config{}, handing(got), secure("admin")...)
 	eventually.Receive(t, "a delivery", got)
 	eventually.Receive(t, "a delivery", got)
 

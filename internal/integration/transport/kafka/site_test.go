@@ -17,9 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 // site is a topic and a group of the same name. It uses only Kafka's protocol, so it works on both
@@ -44,8 +43,7 @@ func newSite(t *testing.T, w *world, name string, partitions int) *site {
 
 func (s *site) ensure(partitions int) {
 	s.Helper()
-	check(s, outboxkafka.EnsureTopic(s.Context(), []kgo.Opt{s.w.brokers()},
-		wired.Topic{Name: s.name, Partitions: partitions}))
+	check(s, s.w.ensure(s, s.name, partitions))
 	eventually.True(s.T, "the leaders answer", func() bool {
 		ends, err := s.admin.ListEndOffsets(s.Context(), s.name)
 		return err == nil && ends.Error() == nil
@@ -82,11 +80,11 @@ func (s *site) publish(key, payloads string) {
 // subscribe starts a subscriber that adopts all messages and fails those with the given payloads.
 func (s *site) subscribe(failing ...string) *running {
 	s.Helper()
-	config := outboxkafka.SubscriberConfig{Adopt: func(m *outbox.Message) bool {
+	config := subscribe.Config{Adopt: func(m *outbox.Message) bool {
 		m.Type, m.Version = "parcel.delivered", 1
 		return true
 	}}
-	return s.w.start(s.T, config, handlerFunc(func(_ context.Context, m *outbox.Message) error {
+	h := handlerFunc(func(_ context.Context, m *outbox.Message) error {
 		if slices.Contains(failing, string(m.Payload)) {
 			return errors.New("no stock")
 		}
@@ -94,7 +92,8 @@ func (s *site) subscribe(failing ...string) *running {
 		defer s.mu.Unlock()
 		s.handled = append(s.handled, m)
 		return nil
-	}), kgo.ConsumerGroup(s.name), kgo.ConsumeTopics(s.name))
+	})
+	return s.w.startIn(s.T, groupOf(s.name, s.name), config, h)
 }
 
 // expect waits until offset is committed and the last payload is handled. It then checks, returns

@@ -7,11 +7,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 type maintainedInbox struct {
@@ -30,6 +28,6 @@ func (m *maintainedInbox) Upkeep(context.Context) error {
 func TestMemberWithoutPartitionsMaintainsItsInbox(t *testing.T) {
 	t.Parallel()
 	var h maintainedInbox
-	newWorld(t).start(t, outboxkafka.SubscriberConfig{}, &h, kgo.ConsumeTopics("missing"))
+	newWorld(t).startIn(t, groupOf(group, "missing"), subscribe.Config{}, &h)
 	eventually.True(t, "upkeep", h.maintained.Load)
 }

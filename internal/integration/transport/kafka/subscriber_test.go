@@ -24,6 +24,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 func TestSubscriber(t *testing.T) {
@@ -60,14 +61,15 @@ func testSubscriberOn(t *testing.T, open func(*testing.T) venue, options ...kgo.
 						"ce_specversion", "1.0", "ce_type", "thing.happened@1", "ce_id", "")
 				},
 				Subscribe: func(
-					h inbox.Handler, cfg outboxkafka.SubscriberConfig,
+					h inbox.Handler, cfg subscribe.Config,
 				) (conformance.Member, error) {
 					var line cable
-					s, err := outboxkafka.NewSubscriber(slices.Concat(v.consuming(), []kgo.Opt{
-						w.brokers(),
+					over := w.transport(outboxkafka.TransportConfig{}, slices.Concat([]kgo.Opt{
+						kgo.WithHooks(v),
 						kgo.Dialer(line.dial), kgo.HeartbeatInterval(200 * time.Millisecond),
 						kgo.SessionTimeout(min(max(ackWait, 5*time.Second), 45*time.Second)),
-					}, options), h, cfg)
+					}, options)...)
+					s, err := v.consumer().Subscribe(over, h, cfg)
 					return conformance.Member{Subscriber: s, Crash: line.cut}, err
 				},
 				Unsettled:   v.unsettled,
@@ -111,12 +113,12 @@ func TestAPoisonMessageStopsNobodyElse(t *testing.T) {
 		}
 		return nil
 	})
-	first := w.start(t, outboxkafka.SubscriberConfig{}, handler)
+	first := w.start(t, subscribe.Config{}, handler)
 	w.untilSettled(t, n)
 	first.untilLag(t, 2*n)
 	first.Stop()
 	check(t, w.Cluster().MoveTopicPartition(topic, 0, (w.Cluster().LeaderFor(topic, 0)+1)%3))
-	second := w.start(t, outboxkafka.SubscriberConfig{}, handler)
+	second := w.start(t, subscribe.Config{}, handler)
 	cured.Store(true)
 	w.untilSettled(t, 0)
 	if log := second.log.String(); strings.Contains(log, "lost messages") {
@@ -142,7 +144,7 @@ func TestAPartitionThatIsFullSaysSoAndGoesOn(t *testing.T) {
 	w := newWorld(t, inOnePartition())
 	check(t, errors.Join(w.publisher(t).PublishBatch(t.Context(), batchOf(n))...))
 	var works atomic.Bool
-	r := w.start(t, outboxkafka.SubscriberConfig{}, handlerFunc(
+	r := w.start(t, subscribe.Config{}, handlerFunc(
 		func(context.Context, *outbox.Message) error {
 			if !works.Load() {
 				return errors.New("the database is down")
@@ -169,11 +171,11 @@ func TestAPartitionMovesOnceItsHandlersHaveEnded(t *testing.T) {
 		handled.Add(1)
 		return nil
 	})
-	w.start(t, outboxkafka.SubscriberConfig{Concurrency: n}, handler)
+	w.start(t, subscribe.Config{Concurrency: n}, handler)
 	for range n {
 		eventually.Receive(t, "a busy handler", busy)
 	}
-	w.start(t, outboxkafka.SubscriberConfig{}, handler)
+	w.start(t, subscribe.Config{}, handler)
 	_, err := w.Cluster().WaitGroupStable(t.Context(), group, 2)
 	check(t, err)
 	close(free)
@@ -190,7 +192,7 @@ func TestRunEndsIfTheDatabaseCannotBeUsed(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	check(t, errors.Join(w.publisher(t).PublishBatch(t.Context(), batchOf(20))...))
-	r := w.start(t, outboxkafka.SubscriberConfig{}, handlerFunc(
+	r := w.start(t, subscribe.Config{}, handlerFunc(
 		func(context.Context, *outbox.Message) error {
 			return fmt.Errorf("claim: %w", outbox.ErrUnusable)
 		}))
@@ -207,12 +209,12 @@ func TestRemovedMessagesAreReported(t *testing.T) {
 	w := newWorld(t, inOnePartition())
 	handler := handlerFunc(func(context.Context, *outbox.Message) error { return nil })
 	w.publish(t, event("k", "1"))
-	first := w.start(t, outboxkafka.SubscriberConfig{}, handler)
+	first := w.start(t, subscribe.Config{}, handler)
 	w.untilSettled(t, 0)
 	first.Stop()
 	w.publish(t, event("k", "2"), event("k", "3"))
 	check(t, w.Cluster().DeleteRecords(topic, 0, 2))
-	second := w.start(t, outboxkafka.SubscriberConfig{}, handler)
+	second := w.start(t, subscribe.Config{}, handler)
 	second.logs(t, "retention has removed messages that were not handled")
 }
 
@@ -223,7 +225,7 @@ func TestLostMessagesAreReported(t *testing.T) {
 	w := newWorld(t, inOnePartition())
 	w.publish(t, event("k", "1"))
 	var handled atomic.Int64
-	r := w.start(t, outboxkafka.SubscriberConfig{}, handlerFunc(
+	r := w.start(t, subscribe.Config{}, handlerFunc(
 		func(context.Context, *outbox.Message) error {
 			handled.Add(1)
 			return nil
@@ -264,7 +266,7 @@ func outliveLoss(t *testing.T, fetchError *kerr.Error, reset string) {
 	w.publish(t, event("k", "{}"))
 	var cured atomic.Bool
 	got := make(chan outbox.ID, 100)
-	r := w.start(t, outboxkafka.SubscriberConfig{}, handlerFunc(
+	r := w.start(t, subscribe.Config{}, handlerFunc(
 		func(_ context.Context, m *outbox.Message) error {
 			if m.ID == waits.ID && !cured.Load() {
 				return errors.New("poison")
@@ -287,7 +289,7 @@ func TestATopicThatIsCreatedAgainIsRead(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, inOnePartition())
 	got := make(chan string, 10)
-	w.start(t, outboxkafka.SubscriberConfig{}, handlerFunc(
+	w.start(t, subscribe.Config{}, handlerFunc(
 		func(_ context.Context, m *outbox.Message) error { got <- string(m.Payload); return nil }))
 	w.publish(t, event("k", "1"), event("k", "2"))
 	eventually.Receive(t, "a delivery", got)
@@ -307,7 +309,7 @@ func TestBrokersThatNeverAnsweredAreReported(t *testing.T) {
 		"connection refused": {kgo.SeedBrokers("127.0.0.1:1")},
 		"is SASL missing":    nil,
 	} {
-		r := newWorld(t, kfake.EnableSASL()).start(t, outboxkafka.SubscriberConfig{},
+		r := newWorld(t, kfake.EnableSASL()).start(t, subscribe.Config{},
 			handing(nil), options...)
 		r.logs(t, want)
 		r.Stop()
@@ -321,7 +323,7 @@ func TestANewGroupBeginsWithTheOldestMessage(t *testing.T) {
 	want := event("k", "{}")
 	w.publish(t, want)
 	got := make(chan outbox.ID, 1)
-	w.start(t, outboxkafka.SubscriberConfig{}, handing(got), kgo.ConsumeTopics(`orders\..*`),
+	w.startIn(t, groupOf(group, `orders\..*`), subscribe.Config{}, handing(got),
 		kgo.ConsumeRegex(), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
 	if id := eventually.Receive(t, "a delivery", got); id != want.ID {
 		t.Errorf("got %v, want %v", id, want.ID)
@@ -345,7 +347,7 @@ func TestWhatPreventsReadingIsReported(t *testing.T) {
 			fault := w.Cluster().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Err: answer, Count: -1,
 				TopLevel: key == kmsg.JoinGroup})
 			w.publish(t, event("k", "{}"))
-			r := w.start(t, outboxkafka.SubscriberConfig{}, handler)
+			r := w.start(t, subscribe.Config{}, handler)
 			r.logs(t, answer.Message)
 			check(t, fault.Wait(t.Context(), 4))
 			if n := strings.Count(r.log.String(), answer.Message+":"); n != 1 {
@@ -358,7 +360,7 @@ func TestWhatPreventsReadingIsReported(t *testing.T) {
 	t.Run("missing topic", func(t *testing.T) {
 		t.Parallel()
 		w := newWorld(t)
-		r := w.start(t, outboxkafka.SubscriberConfig{}, handler, kgo.ConsumeTopics("returns"))
+		r := w.startIn(t, groupOf(group, "returns"), subscribe.Config{}, handler)
 		r.logs(t, "UNKNOWN_TOPIC_OR_PARTITION")
 	})
 }
@@ -375,7 +377,7 @@ func TestStructuredEventsAreRead(t *testing.T) {
 		},
 	}).FirstErr())
 	got := make(chan *outbox.Message, 1)
-	w.start(t, outboxkafka.SubscriberConfig{}, handlerFunc(
+	w.start(t, subscribe.Config{}, handlerFunc(
 		func(_ context.Context, m *outbox.Message) error { got <- m; return nil }))
 	m := eventually.Receive(t, "a delivery", got)
 	if m.ID != want.ID || m.Key != "k" || string(m.Payload) != `{"a":1}` {
@@ -388,29 +390,22 @@ func TestSubscribersThatCannotWorkAreRefused(t *testing.T) {
 	h := handlerFunc(func(context.Context, *outbox.Message) error { return nil })
 	for name, c := range map[string]struct {
 		options []kgo.Opt
-		config  outboxkafka.SubscriberConfig
+		config  subscribe.Config
 		want    string
 	}{
-		"no group": {
-			[]kgo.Opt{kgo.ConsumeTopics(topic)}, outboxkafka.SubscriberConfig{},
-			"needs a kgo.ConsumerGroup",
-		},
-		"other commits": {
-			[]kgo.Opt{kgo.ConsumerGroup(group), kgo.GreedyAutoCommit()},
-			outboxkafka.SubscriberConfig{}, "autocommit",
-		},
+		"other commits": {[]kgo.Opt{kgo.GreedyAutoCommit()}, subscribe.Config{}, "autocommit"},
 		"a configuration that cannot be": {
-			[]kgo.Opt{kgo.ConsumerGroup(group)}, outboxkafka.SubscriberConfig{Concurrency: -1},
-			"Concurrency is -1",
+			nil, subscribe.Config{Concurrency: -1}, "Concurrency is -1",
 		},
 	} {
-		_, err := outboxkafka.NewSubscriber(c.options, h, c.config)
+		over := outboxkafka.NewTransport(c.options, outboxkafka.TransportConfig{})
+		_, err := groupOf(group, topic).Subscribe(over, h, c.config)
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}
-	s, err := outboxkafka.NewSubscriber(
-		[]kgo.Opt{kgo.ConsumerGroup(group)}, h, outboxkafka.SubscriberConfig{})
+	over := outboxkafka.NewTransport(nil, outboxkafka.TransportConfig{})
+	s, err := groupOf(group).Subscribe(over, h, subscribe.Config{})
 	check(t, err)
 	if err := s.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "ConsumeTopics") {
 		t.Errorf("without topics Run returned %v", err)

@@ -5,13 +5,11 @@ package servertest
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/internal/wired"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
 )
@@ -25,18 +23,19 @@ func TestATopicIsCreatedOnce(t *testing.T) {
 		!strings.Contains(err.Error(), "create it") {
 		t.Errorf("got error %v of a topic that does not exist", err)
 	}
-	config := wired.Topic{Name: "stock", Partitions: 6, Retention: time.Hour}
-	for _, partitions := range []int{6, 3} { // more than asked for do no harm
-		config.Partitions = partitions
-		check(t, outboxkafka.EnsureTopic(t.Context(), []kgo.Opt{w.brokers()}, config))
+	for _, partitions := range []int{6, 3, 7} { // an existing topic keeps its partitions
+		check(t, w.ensure(t, "stock", partitions))
 	}
 	check(t, p.CheckTopic(t.Context(), "stock"))
-	config.Partitions, config.Replicas = 7, 4
-	err := outboxkafka.EnsureTopic(t.Context(), []kgo.Opt{w.brokers()}, config)
-	for _, want := range []string{"6 partitions, and 7", "3 replicas, and 4"} {
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got error %v, want one with %s", err, want)
-		}
+	check(t, w.problems(t, "stock"))
+	if got := len(w.Cluster().PartitionInfos("stock")); got != 6 {
+		t.Errorf("got %d partitions, want 6", got)
+	}
+
+	demanding := w.transport(outboxkafka.TransportConfig{Replicas: 4})
+	err := transporttest.CheckTopics(t.Context(), demanding, "stock")
+	if want := "replica count is 3"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got error %v, want one with %s", err, want)
 	}
 }
 
@@ -50,17 +49,11 @@ func TestATopicThatLosesEventsIsNamed(t *testing.T) {
 		"retention.bytes": "1000000",
 	} {
 		w.create(t, setting, map[string]string{"min.insync.replicas": "2", setting: value})
-		ensured := outboxkafka.EnsureTopic(t.Context(), []kgo.Opt{w.brokers()},
-			wired.Topic{Name: setting, Partitions: 1})
-		for _, err := range []error{p.CheckTopic(t.Context(), setting), ensured} {
+		for _, err := range []error{p.CheckTopic(t.Context(), setting), w.problems(t, setting)} {
 			if err == nil || !strings.Contains(err.Error(), "set "+setting) {
 				t.Errorf("got error %v, want one that says what to do about %s", err, setting)
 			}
 		}
-		s := w.start(t, outboxkafka.SubscriberConfig{}, handing(nil), kgo.ConsumeTopics(setting))
-		eventually.True(t, "the subscriber says so", func() bool {
-			return strings.Contains(s.log.String(), "set "+setting)
-		})
 	}
 }
 

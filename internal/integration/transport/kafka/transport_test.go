@@ -25,6 +25,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
@@ -149,7 +150,7 @@ func TestImpairedMemberRejoinsAnEmptyGroup(t *testing.T) {
 		got <- m.ID
 		return nil
 	})
-	config := outboxkafka.SubscriberConfig{MaxRetryDelay: time.Second}
+	config := subscribe.Config{MaxRetryDelay: time.Second}
 	left, other := w.start(t, config, h), w.start(t, config, h)
 	eventually.True(t, "a member leaves", func() bool {
 		left, other = other, left

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 )
@@ -38,10 +39,8 @@ func onKfake(t *testing.T) venue {
 	}
 }
 
-// consuming returns the options of a subscriber.
-func (v venue) consuming() []kgo.Opt {
-	return []kgo.Opt{kgo.ConsumerGroup(v.group), kgo.ConsumeTopics(v.topic), kgo.WithHooks(v)}
-}
+// consumer returns the group of the venue's subscribers, which also need kgo.WithHooks(v).
+func (v venue) consumer() transporttest.Group { return groupOf(v.group, v.topic) }
 
 // OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered.
 func (venue) OnFetchRecordBuffered(r *kgo.Record) { r.Topic = conformance.Topic }

@@ -12,11 +12,9 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/rabbitmqenv"
 	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
-	outboxrabbitmq "github.com/outboxgen/outboxgen/runtime/publish/rabbitmq"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
@@ -66,7 +64,6 @@ func testSubscriberConformance(t *testing.T, node *rabbitmqenv.Server) {
 
 func (w *world) member(h inbox.Handler, config subscribe.Config) (conformance.Member, error) {
 	proxy := tcpproxy.New(w.T, w.proxy.Address())
-	s, err := outboxrabbitmq.NewSubscriber(w.at(proxy.Address()), h,
-		wired.Subscription{Queue: w.queue, Subscriber: config})
+	s, err := w.queue.subscriber(w.at(proxy.Address()), h, subscription{Subscriber: config})
 	return conformance.Member{Subscriber: s, Crash: func() { proxy.Lead("") }}, err
 }

@@ -14,7 +14,6 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxrabbitmq "github.com/outboxgen/outboxgen/runtime/publish/rabbitmq"
@@ -50,7 +49,7 @@ func testDeliveryLimit(w *world) {
 	sent := events(5, "k")
 	w.publish(sent...)
 	var fixed atomic.Bool
-	r := w.subscribe(wired.Subscription{MaxHold: 50 * time.Millisecond},
+	r := w.subscribe(subscription{MaxHold: 50 * time.Millisecond},
 		func(context.Context, *outbox.Message) error {
 			if fixed.Load() {
 				return nil
@@ -110,7 +109,7 @@ func testLargeBacklog(w *world) {
 	w.publish(last)
 	received, done := context.WithCancel(w.Context())
 	defer done()
-	r := w.subscribe(wired.Subscription{},
+	r := w.subscribe(subscription{},
 		func(_ context.Context, m *outbox.Message) error {
 			if m.ID != last.ID {
 				<-received.Done()

@@ -14,7 +14,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/rabbitmqenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxrabbitmq "github.com/outboxgen/outboxgen/runtime/publish/rabbitmq"
 )
@@ -26,8 +25,7 @@ func testKill(w *world) {
 	w.node.Kill()
 	r := w.consume()
 	w.expectError(w.publisher.Publish(w.Context(), after), outbox.ErrUnreachable, "")
-	w.expectError(outboxrabbitmq.EnsureQueue(w.Context(), w.server, w.queue),
-		outbox.ErrUnreachable, "")
+	w.expectError(w.ensureQueue(w.queue), outbox.ErrUnreachable, "")
 	w.must(w.node.Restart(w.Context()))
 	w.publishAfterOutage(after)
 	w.expect(r, append(before, after)...)
@@ -68,10 +66,10 @@ func testUnroutable(w *world) {
 		w.publish(event("k", "another topic"))
 	}
 	expectPending("no exchange")
-	w.must(outboxrabbitmq.EnsureTopic(w.Context(), w.server, "other"))
+	w.must(w.ensureTopic("other"))
 	expectPending("no queue is bound")
-	w.queue = wired.Queue{Name: "late", Topics: []string{"other"}}
-	w.must(outboxrabbitmq.EnsureQueue(w.Context(), w.server, w.queue))
+	w.queue = queue{Name: "late", Topics: []string{"other"}}
+	w.must(w.ensureQueue(w.queue))
 	w.publish(batch...)
 	w.expect(w.consume(), batch...)
 
@@ -79,7 +77,7 @@ func testUnroutable(w *world) {
 	ch := w.channel()
 	w.must(ch.ExchangeDeclare("selective", "topic", true, false, false, false, nil))
 	w.must(ch.QueueBind("late", "thing.*", "selective", false, nil))
-	w.must(outboxrabbitmq.EnsureTopic(w.Context(), w.server, "selective"))
+	w.must(w.ensureTopic("selective"))
 	batch[0].Topic, batch[1].Topic, batch[0].Type = "selective", "selective", "stray.happened"
 	errs := w.publisher.PublishBatch(w.Context(), batch[:2])
 	w.expectError(errs[0], outbox.ErrUnreachable, "no queue is bound")
@@ -88,7 +86,7 @@ func testUnroutable(w *world) {
 
 func testFullQueue(w *world) {
 	w.queue.Name, w.queue.Arguments = "small", amqp.Table{"x-max-length": 5}
-	w.must(outboxrabbitmq.EnsureQueue(w.Context(), w.server, w.queue))
+	w.must(w.ensureQueue(w.queue))
 	var sent []*outbox.Message
 	var err error
 	for err == nil && len(sent) < 1000 {
@@ -149,7 +147,7 @@ func testPasswords(w *world) {
 		}
 	}
 	for _, password := range []string{"hunter%zz", "hunter/2", "1/hunter", "1#hunter", "hunter 2"} {
-		_, err := outboxrabbitmq.NewPublisher(with(password), outboxrabbitmq.PublisherConfig{})
+		_, err := openPublisher(with(password))
 		check(err, nil, "percent-encode")
 	}
 	check(w.newPublisher(with("hunter2")).Publish(w.Context(), event("k", "")),
@@ -160,7 +158,7 @@ func testPasswords(w *world) {
 
 // testRestrictedUser has no configure permission, and one of its two nodes is down.
 func testRestrictedUser(w *world) {
-	w.must(outboxrabbitmq.EnsureTopic(w.Context(), w.server, "forbidden"))
+	w.must(w.ensureTopic("forbidden"))
 	w.put("users/"+w.vhost, `{"password": "rotated", "tags": ""}`)
 	w.put("permissions/"+w.vhost+"/"+w.vhost, `{"configure": "", "write": "^things", "read": ".*"}`)
 	w.server.URLs = append(w.server.URLs, w.at(tcpproxy.New(w.T, "").Address()).URLs...)
@@ -168,7 +166,7 @@ func testRestrictedUser(w *world) {
 		c.SASL = []amqp.Authentication{&amqp.PlainAuth{Username: w.vhost, Password: "rotated"}}
 	}
 	w.publisher = w.newPublisher(w.server)
-	w.must(outboxrabbitmq.EnsureTopic(w.Context(), w.server, topic))
+	w.must(w.ensureTopic(topic))
 	m := event("k", "")
 	w.publish(m)
 	w.expect(w.consume(), m)

@@ -18,7 +18,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testenv/certs"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	outboxrabbitmq "github.com/outboxgen/outboxgen/runtime/publish/rabbitmq"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 	"github.com/outboxgen/outboxgen/runtime/transport"
@@ -70,10 +69,9 @@ func testEachArgumentIsCompared(w *world) {
 		_, err := w.channel().QueueDeclare(name, true, false, false, false, arguments)
 		w.must(err)
 		w.queue.Name = name
-		s, err := outboxrabbitmq.NewSubscriber(w.server, handler(nil),
-			wired.Subscription{Queue: w.queue})
+		s, err := w.queue.subscriber(w.server, handler(nil), subscription{})
 		w.must(err)
-		want := outboxrabbitmq.EnsureQueue(w.Context(), w.server, w.queue)
+		want := w.ensureQueue(w.queue)
 		if got := s.CheckOrder(w.Context()); want != nil && fmt.Sprint(got) != want.Error() {
 			w.Errorf("%s: got %v, want %v", name, got, want)
 		}

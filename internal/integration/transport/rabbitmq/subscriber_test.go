@@ -12,7 +12,6 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
@@ -31,7 +30,7 @@ func testManyHandovers(w *world) {
 	sent := events(window+7, "k")
 	w.publish(sent...)
 	var calls atomic.Int64
-	failing := w.subscribe(wired.Subscription{
+	failing := w.subscribe(subscription{
 		MaxHold: time.Millisecond, Subscriber: noRetries,
 	}, func(context.Context, *outbox.Message) error {
 		calls.Add(1)
@@ -50,7 +49,7 @@ func testStandbyWaits(w *world) {
 	var started atomic.Bool
 	blocked, release := context.WithCancel(w.Context())
 	defer release()
-	active := w.subscribe(wired.Subscription{},
+	active := w.subscribe(subscription{},
 		func(context.Context, *outbox.Message) error {
 			started.Store(true)
 			<-blocked.Done()
@@ -80,7 +79,7 @@ func (w *world) expectLag(r replica, want int64) {
 func testNearlyFullWindow(w *world) {
 	last := event("other", "")
 	w.publish(append(events(window-1, "failing"), last)...)
-	r := w.subscribe(wired.Subscription{Subscriber: noRetries},
+	r := w.subscribe(subscription{Subscriber: noRetries},
 		func(_ context.Context, m *outbox.Message) error {
 			if m.Key == "failing" {
 				return errNoStock
@@ -100,7 +99,7 @@ func testDeletedQueue(w *world) {
 }
 
 func testForeignIDs(w *world) {
-	r := w.subscribe(wired.Subscription{Subscriber: subscribe.Config{
+	r := w.subscribe(subscription{Subscriber: subscribe.Config{
 		Adopt: func(*outbox.Message) bool { return true },
 	}}, nil)
 	ids := map[outbox.ID]bool{}
@@ -129,7 +128,7 @@ func testConsumerTimeout(w *world) {
 	defer setTimeout(30 * time.Minute)
 	sent := events(window+7, "k")
 	w.publish(sent...)
-	w.expect(w.subscribe(wired.Subscription{Subscriber: noRetries},
+	w.expect(w.subscribe(subscription{Subscriber: noRetries},
 		failingTimes(2)), sent...)
 }
 

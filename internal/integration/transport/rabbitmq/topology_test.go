@@ -9,8 +9,8 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxrabbitmq "github.com/outboxgen/outboxgen/runtime/publish/rabbitmq"
 )
@@ -35,15 +35,15 @@ func testUnsafeTopology(w *world) {
 		w.queue.Name = fmt.Sprint("unsafe-", i)
 		_, err := ch.QueueDeclare(w.queue.Name, true, false, false, false, arguments)
 		w.must(err)
-		w.expectRefusal(outboxrabbitmq.EnsureQueue(w.Context(), w.server, w.queue), c.key)
+		w.expectRefusal(w.ensureQueue(w.queue), c.key)
 		w.expectRefusal(w.consume().wait(), c.key)
-		w.expectRefusal(outboxrabbitmq.EnsureQueue(w.Context(), w.server,
-			wired.Queue{Name: "new", Arguments: amqp.Table{c.key: c.value}}), c.key)
+		unsafe := queue{Name: "new", Arguments: amqp.Table{c.key: c.value}}
+		w.expectRefusal(w.ensureQueue(unsafe), c.key)
 	}
 	w.must(ch.ExchangeDeclare("direct", "direct", true, false, false, false, nil))
 	w.must(ch.ExchangeDeclare("temporary", "topic", true, true, false, false, nil))
 	for name, want := range map[string]string{"direct": "'type'", "temporary": "auto_delete"} {
-		w.expectRefusal(outboxrabbitmq.EnsureTopic(w.Context(), w.server, name), want)
+		w.expectRefusal(transporttest.CheckTopics(w.Context(), w.transport(), name), want)
 		w.expectRefusal(w.publisher.CheckTopic(w.Context(), name), want)
 	}
 }
@@ -72,7 +72,7 @@ func testVerify(w *world) {
 	for range 2 { // the first check must not create it
 		w.expectRefusal(check("a/b"), "no exchange")
 	}
-	w.must(outboxrabbitmq.EnsureTopic(w.Context(), w.server, "a/b"))
+	w.must(w.ensureTopic("a/b"))
 	expectWarning(check("a/b"), "no queue is bound")
 	ch := w.channel()
 	_, err := ch.QueueDeclare("classic", true, false, false, false, nil)

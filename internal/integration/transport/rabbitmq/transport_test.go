@@ -17,7 +17,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testenv/certs"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 	outboxrabbitmq "github.com/outboxgen/outboxgen/runtime/publish/rabbitmq"
@@ -68,7 +67,7 @@ func testTransportConformance(w *world) {
 func testProvisionedTopology(w *world) {
 	ch := w.channel()
 	w.must(ch.ExchangeDeclare("orders", "topic", true, false, false, false, nil))
-	w.must(outboxrabbitmq.EnsureQueue(w.Context(), w.server, wired.Queue{
+	w.must(w.ensureQueue(queue{
 		Name: "shop.stock", Arguments: amqp.Table{"x-max-length-bytes": 1 << 30},
 	}))
 	administrator := w.service("orders")
@@ -96,8 +95,7 @@ func testQueueReadElsewhere(w *world) {
 	s.ExpectRefusal("other arguments")
 	s.Topology.Consumers[0].Handler = nil
 	w.must(s.Ensure())
-	w.expectRefusal(outboxrabbitmq.EnsureQueue(w.Context(), w.server,
-		wired.Queue{Name: "shop.stock"}), "other arguments")
+	w.expectRefusal(w.ensureQueue(queue{Name: "shop.stock"}), "other arguments")
 	findings, err := s.Transport.Check(w.Context(), s.Topology)
 	w.must(err)
 	if got := fmt.Sprint(findings); !strings.Contains(got, "other arguments") ||
@@ -110,8 +108,8 @@ func testDirectExchange(w *world) {
 	ch := w.channel()
 	w.must(ch.ExchangeDeclare("billing", "direct", true, false, false, false, nil))
 	w.restrict("^shop", ".*", ".*")
-	w.expectRefusal(outboxrabbitmq.EnsureQueue(w.Context(), w.server,
-		wired.Queue{Name: "shop.stock", Topics: []string{"billing"}}), "routing key")
+	stock := queue{Name: "shop.stock", Topics: []string{"billing"}}
+	w.expectRefusal(w.ensureQueue(stock), "routing key")
 	s := w.service("billing")
 	s.Topology.Topics = nil
 	s.ExpectProblems("routing key")
@@ -126,7 +124,7 @@ func testAlternateExchange(w *world) {
 	w.put("policies/"+w.vhost+"/unrouted", `{"pattern": "^policy", "apply-to": "exchanges",
 		"definition": {"alternate-exchange": "things"}}`)
 	for _, name := range []string{"argument", "policy"} {
-		w.must(outboxrabbitmq.EnsureTopic(w.Context(), w.server, name))
+		w.must(w.ensureTopic(name))
 		w.expectRefusal(w.publisher.CheckTopic(w.Context(), name), "alternate exchange")
 		s := w.service(name)
 		w.must(s.Ensure())

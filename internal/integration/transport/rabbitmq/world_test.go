@@ -10,19 +10,21 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/rabbitmqenv"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 	outboxrabbitmq "github.com/outboxgen/outboxgen/runtime/publish/rabbitmq"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 const topic = conformance.Topic
@@ -90,18 +92,18 @@ type world struct {
 	vhost     string
 	proxy     *tcpproxy.Proxy
 	server    outboxrabbitmq.Server
-	queue     wired.Queue
-	publisher wired.ClosingPublisher
+	queue     queue
+	publisher transporttest.ClosingPublisher
 }
 
 func open(t *testing.T, node *rabbitmqenv.Server) *world {
 	w := &world{
 		T: t, node: node, vhost: rand.Text(), proxy: tcpproxy.New(t, node.Address()),
-		queue: wired.Queue{Name: "witness", Topics: []string{topic}},
+		queue: queue{Name: "witness", Topics: []string{topic}},
 	}
 	w.put("vhosts/"+w.vhost, "{}")
 	w.server = w.at(w.proxy.Address())
-	w.must(outboxrabbitmq.EnsureQueue(t.Context(), w.server, w.queue))
+	w.must(w.ensureQueue(w.queue))
 	w.publisher = w.newPublisher(w.server)
 	return w
 }
@@ -112,8 +114,50 @@ func (w *world) at(address string) outboxrabbitmq.Server {
 	}
 }
 
-func (w *world) newPublisher(server outboxrabbitmq.Server) wired.ClosingPublisher {
-	p, err := outboxrabbitmq.NewPublisher(server, outboxrabbitmq.PublisherConfig{})
+// queue describes a consumer's queue.
+type queue struct {
+	Name      string
+	Topics    []string
+	Arguments amqp.Table
+}
+
+func (q queue) group() transporttest.Group {
+	return transporttest.Group{Name: q.Name, Topics: q.Topics}
+}
+
+// subscription has the settings of a subscriber.
+type subscription struct {
+	MaxHold    time.Duration
+	Subscriber subscribe.Config
+}
+
+// subscriber returns a subscriber to the queue, which does not run yet.
+func (q queue) subscriber(
+	server outboxrabbitmq.Server, h inbox.Handler, config subscription,
+) (transporttest.QueueSubscriber, error) {
+	over := outboxrabbitmq.NewTransport(server,
+		outboxrabbitmq.TransportConfig{Arguments: q.Arguments, MaxHold: config.MaxHold})
+	return q.group().SubscribeToQueue(over, h, config.Subscriber)
+}
+
+// ensureQueue creates a queue, its topics and its bindings if they are missing.
+func (w *world) ensureQueue(q queue) error {
+	config := outboxrabbitmq.TransportConfig{Arguments: q.Arguments}
+	return q.group().Ensure(w.Context(), outboxrabbitmq.NewTransport(w.server, config))
+}
+
+// ensureTopic creates a topic's exchange if it is missing.
+func (w *world) ensureTopic(name string) error {
+	return transporttest.EnsureTopics(w.Context(), w.transport(), name)
+}
+
+func openPublisher(server outboxrabbitmq.Server) (transporttest.ClosingPublisher, error) {
+	return transporttest.OpenClosingPublisher(
+		outboxrabbitmq.NewTransport(server, outboxrabbitmq.TransportConfig{}))
+}
+
+func (w *world) newPublisher(server outboxrabbitmq.Server) transporttest.ClosingPublisher {
+	p, err := openPublisher(server)
 	w.must(err)
 	w.Cleanup(p.Close)
 	return p
@@ -186,17 +230,17 @@ func (h handler) Handle(ctx context.Context, m *outbox.Message) (inbox.Outcome, 
 
 // replica is a running subscriber.
 type replica struct {
-	wired.QueueSubscriber
+	transporttest.QueueSubscriber
 	handled chan *outbox.Message
 	stop    func()
 	wait    func() error
 }
 
 // subscribe starts a replica, whose handler may be nil.
-func (w *world) subscribe(config wired.Subscription, h handler) replica {
-	config.Queue, config.Subscriber.Logger = w.queue, slog.New(slog.DiscardHandler)
+func (w *world) subscribe(config subscription, h handler) replica {
+	config.Subscriber.Logger = slog.New(slog.DiscardHandler)
 	handled := make(chan *outbox.Message, 10_000)
-	s, err := outboxrabbitmq.NewSubscriber(w.server,
+	s, err := w.queue.subscriber(w.server,
 		handler(func(ctx context.Context, m *outbox.Message) (err error) {
 			if h != nil {
 				err = h(ctx, m)
@@ -211,7 +255,7 @@ func (w *world) subscribe(config wired.Subscription, h handler) replica {
 	return replica{s, handled, task.Cancel, task.Wait}
 }
 
-func (w *world) consume() replica { return w.subscribe(wired.Subscription{}, nil) }
+func (w *world) consume() replica { return w.subscribe(subscription{}, nil) }
 
 func (w *world) next(r replica) *outbox.Message {
 	w.Helper()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/internal/integration/transport/registry/events"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
@@ -151,7 +152,8 @@ func TestPublisherWithoutACodecHoldsOnlyTheEventsThatNeedOne(t *testing.T) {
 	w := onFakeKafka(t)
 	c := w.config(nil)
 	check(t, c.Transport.Ensure(t.Context(), c.Topology()))
-	p, err := outboxkafka.NewPublisher([]kgo.Opt{w.seeds}, outboxkafka.PublisherConfig{})
+	p, err := transporttest.OpenClosingPublisher(
+		outboxkafka.NewTransport([]kgo.Opt{w.seeds}, outboxkafka.TransportConfig{}))
 	check(t, err)
 	defer p.Close()
 	_, all, _ := placed()

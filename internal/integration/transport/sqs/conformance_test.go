@@ -13,7 +13,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/motoenv"
 	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
@@ -58,8 +57,9 @@ func (w *world) harness(ackWait time.Duration) conformance.SubscriberHarness {
 		}
 		return false
 	})
-	observer, err := outboxsqs.NewSubscriber(w.account, nil,
-		outboxsqs.SubscriberConfig{Queue: wired.SQSQueue{Name: *w.queueURL()}})
+	byURL := outboxsqs.NewTransport(w.account,
+		outboxsqs.TransportConfig{Queues: map[string]string{w.queue.Name: *w.queueURL()}})
+	observer, err := w.queue.Subscribe(byURL, nil, subscribe.Config{})
 	w.must(err)
 	pace := time.Tick(100 * time.Millisecond)
 	return conformance.SubscriberHarness{
@@ -76,10 +76,8 @@ func (w *world) harness(ackWait time.Duration) conformance.SubscriberHarness {
 		},
 		Subscribe: func(h inbox.Handler, config subscribe.Config) (conformance.Member, error) {
 			proxy := tcpproxy.New(w.T, w.proxy.Address())
-			s, err := outboxsqs.NewSubscriber(w.at(proxy.Address()), h, outboxsqs.SubscriberConfig{
-				Queue: w.queue, Subscriber: config,
-				VisibilityTimeout: ackWait, WaitTime: time.Second,
-			})
+			s, err := w.subscriber(w.at(proxy.Address()), h,
+				subscription{VisibilityTimeout: ackWait, Subscriber: config})
 			return conformance.Member{Subscriber: s, Crash: func() { proxy.Lead("") }}, err
 		},
 	}

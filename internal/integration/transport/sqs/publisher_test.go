@@ -12,8 +12,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/motoenv"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	outboxsqs "github.com/outboxgen/outboxgen/runtime/publish/sqs"
 )
 
 // testLimits relies on motoenv, which fails the test if a request breaks a limit.
@@ -124,9 +124,9 @@ func testOutages(w *world) {
 		w.moto.Intercept(motoenv.Fail(status, code, "x-amz-security-token:hunter2"))
 		err := w.publisher.Publish(w.Context(), event("k", "{}"))
 		w.expectError(err, outbox.ErrUnreachable, code)
-		setup := outboxsqs.EnsureQueue(w.Context(), w.account, w.queue)
+		setup := w.ensureQueue(w.account)
 		if errors.Is(setup, outbox.ErrUnreachable) == (status == 403) {
-			w.Errorf("%s: EnsureQueue is misclassified: %v", code, setup)
+			w.Errorf("%s: Ensure is misclassified: %v", code, setup)
 		}
 		all := errors.Join(err, setup, w.publisher.CheckTopic(w.Context(), topic))
 		if strings.Contains(all.Error(), "hunter2") {
@@ -140,7 +140,7 @@ func testNoSubscription(w *world) {
 	m.Topic = "other"
 	w.expectFinding(w.publisher.CheckTopic(w.Context(), "other"), problem, "NotFound")
 	w.expectError(w.publisher.Publish(w.Context(), m), outbox.ErrUnreachable, "NotFound")
-	w.must(outboxsqs.EnsureTopic(w.Context(), w.account, "other"))
+	w.must(transporttest.EnsureTopics(w.Context(), w.transport(), "other"))
 	w.expectFinding(w.publisher.CheckTopic(w.Context(), "other"), warning, "no subscription")
 	w.expectError(w.publisher.Publish(w.Context(), m), outbox.ErrUnreachable, "no subscription")
 	w.ensure("first", "other")

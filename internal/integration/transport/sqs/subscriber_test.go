@@ -20,7 +20,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	outboxsqs "github.com/outboxgen/outboxgen/runtime/publish/sqs"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
@@ -30,7 +29,7 @@ func testLateVersion(w *world) {
 	unknown := *known
 	unknown.Version = 2
 	var applied atomic.Bool
-	r := w.subscribe(outboxsqs.SubscriberConfig{},
+	r := w.subscribe(subscription{},
 		func(_ context.Context, m *outbox.Message) error {
 			if m.Version == 2 && !applied.Load() {
 				return inbox.ErrUnknownVersion
@@ -50,7 +49,7 @@ func testMaxHold(w *world) {
 	w.publish(sent[:10]...)
 	w.publish(sent[10:]...)
 	var deliveries atomic.Int64
-	w.expect(w.subscribe(outboxsqs.SubscriberConfig{
+	w.expect(w.subscribe(subscription{
 		MaxHold: time.Millisecond, VisibilityTimeout: time.Hour,
 		Subscriber: subscribe.Config{MinRetryDelay: 10_000 * time.Hour},
 	}, func(context.Context, *outbox.Message) error {
@@ -76,7 +75,7 @@ func testEnvelope(w *world) {
 
 func testForeignGroup(w *world) {
 	w.must(w.sendRaw("event-7", "hello"))
-	got := w.next(w.subscribe(outboxsqs.SubscriberConfig{Subscriber: subscribe.Config{
+	got := w.next(w.subscribe(subscription{Subscriber: subscribe.Config{
 		Adopt: func(*outbox.Message) bool { return true },
 	}}, nil))
 	if got.Key != "event-7" || got.Topic != topic {
@@ -98,7 +97,7 @@ func testOldMessage(w *world) {
 		return true
 	})
 	var log strings.Builder
-	_ = w.subscribe(outboxsqs.SubscriberConfig{
+	_ = w.subscribe(subscription{
 		Subscriber: subscribe.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))},
 	}, nil).wait()
 	if !strings.Contains(log.String(), "half the queue's retention") {

@@ -63,7 +63,7 @@ func testUnsafeQueues(w *world) {
 		}
 		transporttest.ExpectRisk(w.T, w.publisher, "other", risk)
 
-		err := outboxsqs.EnsureQueue(w.Context(), w.account, w.queue)
+		err := w.ensureQueue(w.account)
 		switch c.attribute {
 		case "MessageRetentionPeriod":
 			w.must(err)
@@ -78,7 +78,7 @@ func testUnsafeQueues(w *world) {
 		w.must(err)
 	}
 	w.queue.Name = "standard"
-	w.expectFinding(outboxsqs.EnsureQueue(w.Context(), w.account, w.queue), problem, ".fifo")
+	w.expectFinding(w.ensureQueue(w.account), problem, ".fifo")
 }
 
 func testUnsafeSubscriptions(w *world) {
@@ -98,8 +98,7 @@ func testUnsafeSubscriptions(w *world) {
 	w.must(err)
 	transporttest.ExpectRisk(w.T, p, topic, "FilterPolicy")
 
-	w.expectFinding(outboxsqs.EnsureQueue(w.Context(), outboxsqs.Account{SQS: w.account.SQS},
-		w.queue), problem, "use SNS")
+	w.expectFinding(w.ensureQueue(outboxsqs.Account{SQS: w.account.SQS}), problem, "use SNS")
 }
 
 func TestServersSQSNamesAreValidAndDistinct(t *testing.T) {

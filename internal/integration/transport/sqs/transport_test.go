@@ -112,7 +112,8 @@ func testUncertainPolicy(w *world) {
 }
 
 func testThrottledLookup(w *world) {
-	p, err := outboxsqs.NewPublisher(w.account, outboxsqs.PublisherConfig{RefreshInterval: 1})
+	p, err := transporttest.OpenPublisher(outboxsqs.NewTransport(w.account,
+		outboxsqs.TransportConfig{Publisher: outboxsqs.PublisherConfig{RefreshInterval: 1}}))
 	w.must(err)
 	w.must(p.Publish(w.Context(), event("k", "{}")))
 	w.refuse("ListSubscriptionsByTopic", "Throttling")
@@ -128,7 +129,7 @@ func testLateRedrive(w *world) {
 	w.setAttribute("RedrivePolicy", fmt.Sprintf(policy, 1000))
 	w.ensure(topic, topic)
 	var tries atomic.Int64
-	r := w.subscribe(outboxsqs.SubscriberConfig{}, func(context.Context, *outbox.Message) error {
+	r := w.subscribe(subscription{}, func(context.Context, *outbox.Message) error {
 		if tries.Add(1) < 7 {
 			return inbox.ErrUnknownVersion
 		}

@@ -20,14 +20,15 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/motoenv"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 	outboxsqs "github.com/outboxgen/outboxgen/runtime/publish/sqs"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 const topic = conformance.Topic
@@ -95,8 +96,8 @@ type world struct {
 	via       route
 	proxy     *tcpproxy.Proxy
 	account   outboxsqs.Account
-	queue     wired.SQSQueue
-	publisher wired.Publisher // connects through the proxy
+	queue     transporttest.Group
+	publisher transporttest.Publisher // connects through the proxy
 }
 
 func open(t *testing.T, moto *motoenv.Server, via route) *world {
@@ -104,7 +105,7 @@ func open(t *testing.T, moto *motoenv.Server, via route) *world {
 	w.proxy, w.account = tcpproxy.New(t, w.moto.Address), w.at(w.moto.Address)
 	w.ensure(topic, topic)
 	var err error
-	w.publisher, err = outboxsqs.NewPublisher(w.at(w.proxy.Address()), outboxsqs.PublisherConfig{})
+	w.publisher, err = transporttest.OpenPublisher(w.transport())
 	w.must(err)
 	return w
 }
@@ -112,8 +113,39 @@ func open(t *testing.T, moto *motoenv.Server, via route) *world {
 // ensure creates a queue and makes it the current one.
 func (w *world) ensure(name string, topics ...string) {
 	w.Helper()
-	w.queue = wired.SQSQueue{Name: outboxsqs.Name(name), Topics: topics}
-	w.must(outboxsqs.EnsureQueue(w.Context(), w.account, w.queue))
+	w.queue = transporttest.Group{Name: outboxsqs.Name(name), Topics: topics}
+	w.must(w.ensureQueue(w.account))
+}
+
+// ensureQueue creates the current queue, its topics and its subscriptions if they are missing.
+func (w *world) ensureQueue(account outboxsqs.Account) error {
+	return w.queue.Ensure(w.Context(), w.transportToQueue(account, outboxsqs.SubscriberConfig{}))
+}
+
+// transportToQueue returns a transport whose consumer reads the current queue.
+func (w *world) transportToQueue(
+	account outboxsqs.Account, config outboxsqs.SubscriberConfig,
+) *outboxsqs.Transport {
+	return outboxsqs.NewTransport(account, outboxsqs.TransportConfig{
+		Queues: map[string]string{w.queue.Name: w.queue.Name}, Subscriber: config,
+	})
+}
+
+// subscription has the settings of a subscriber.
+type subscription struct {
+	VisibilityTimeout, MaxHold time.Duration
+	Subscriber                 subscribe.Config
+}
+
+// subscriber returns a subscriber to the current queue, which does not run yet.
+func (w *world) subscriber(
+	account outboxsqs.Account, h inbox.Handler, config subscription,
+) (transporttest.QueueSubscriber, error) {
+	over := w.transportToQueue(account, outboxsqs.SubscriberConfig{
+		VisibilityTimeout: cmp.Or(config.VisibilityTimeout, 30*time.Second),
+		MaxHold:           config.MaxHold, WaitTime: time.Second,
+	})
+	return w.queue.SubscribeToQueue(over, h, config.Subscriber)
 }
 
 func (w *world) at(address string) outboxsqs.Account {
@@ -173,17 +205,16 @@ func (w *world) sendRaw(group, body string) error {
 
 // replica is a running subscriber.
 type replica struct {
-	wired.QueueSubscriber
+	transporttest.QueueSubscriber
 	handled chan *outbox.Message
 	wait    func() error
 }
 
 // subscribe starts a replica, whose handler may be nil.
-func (w *world) subscribe(config outboxsqs.SubscriberConfig, h handler) replica {
-	config.Queue, config.WaitTime = w.queue, time.Second
+func (w *world) subscribe(config subscription, h handler) replica {
 	config.Subscriber.Logger = cmp.Or(config.Subscriber.Logger, slog.New(slog.DiscardHandler))
 	handled := make(chan *outbox.Message, 10_000)
-	s, err := outboxsqs.NewSubscriber(w.account,
+	s, err := w.subscriber(w.account,
 		handler(func(ctx context.Context, m *outbox.Message) (err error) {
 			if h != nil {
 				err = h(ctx, m)
@@ -197,7 +228,7 @@ func (w *world) subscribe(config outboxsqs.SubscriberConfig, h handler) replica 
 	return replica{s, handled, servicetest.Launch(w, s.Run).Wait}
 }
 
-func (w *world) consume() replica { return w.subscribe(outboxsqs.SubscriberConfig{}, nil) }
+func (w *world) consume() replica { return w.subscribe(subscription{}, nil) }
 
 func (w *world) must(err error) {
 	w.Helper()

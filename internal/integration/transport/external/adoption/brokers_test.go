@@ -15,6 +15,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -61,16 +62,14 @@ func openKafka(t *testing.T) broker {
 	client, err := kgo.NewClient(seeds, wait, kgo.ProducerLinger(0), kgo.ConsumeTopics(topics...))
 	check(t, err)
 	t.Cleanup(client.Close)
-	publisher, err := outboxkafka.NewPublisher([]kgo.Opt{seeds}, outboxkafka.PublisherConfig{})
+	over := outboxkafka.NewTransport([]kgo.Opt{seeds, wait}, outboxkafka.TransportConfig{})
+	publisher, err := transporttest.OpenClosingPublisher(over)
 	check(t, err)
 	t.Cleanup(publisher.Close)
 	config := quickly
 	b := broker{prefix: "ce_", publisher: publisher, config: &config}
 	b.subscriber = func(h inbox.Handler) (subscriber, error) {
-		s, err := outboxkafka.NewSubscriber([]kgo.Opt{
-			seeds, wait, kgo.ConsumerGroup("shop"), kgo.ConsumeTopics(topics...),
-		}, h, config)
-		return s, err
+		return transporttest.Group{Name: "shop", Topics: topics}.Subscribe(over, h, config)
 	}
 	b.produce = func(r record) error {
 		out := &kgo.Record{Topic: r.topic, Key: []byte(r.key), Value: []byte(r.body)}

@@ -24,6 +24,7 @@ import (
 	liteevents "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
@@ -141,8 +142,9 @@ func openKafka(t *testing.T, h inbox.Handler) func(context.Context) error {
 			Topic: topic, Key: []byte("k"), Value: []byte(body), Headers: headers,
 		}).FirstErr())
 	}
-	s, err := outboxkafka.NewSubscriber(
-		[]kgo.Opt{seeds, kgo.ConsumerGroup("claims"), kgo.ConsumeTopics(topic)}, h, config)
+	over := outboxkafka.NewTransport([]kgo.Opt{seeds}, outboxkafka.TransportConfig{})
+	group := transporttest.Group{Name: "claims", Topics: []string{topic}}
+	s, err := group.Subscribe(over, h, config)
 	check(t, err)
 	return s.Run
 }

@@ -21,13 +21,14 @@ import (
 	"github.com/outboxgen/outboxgen/examples/orders"
 	"github.com/outboxgen/outboxgen/examples/orders/db"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/apachekafka"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/executable"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 const (
@@ -54,8 +55,7 @@ func TestServersOtherClients(t *testing.T) {
 	}
 	c.seeds = kgo.SeedBrokers(c.Addresses()...)
 	var err error
-	c.publisher, err = outboxkafka.NewPublisher([]kgo.Opt{c.seeds},
-		outboxkafka.PublisherConfig{DeliveryTimeout: time.Minute})
+	c.publisher, err = transporttest.OpenClosingPublisher(c.transport())
 	check(t, err)
 	t.Cleanup(c.publisher.Close)
 	t.Run("PythonExchangesEvents", c.testPython)
@@ -65,11 +65,17 @@ func TestServersOtherClients(t *testing.T) {
 type cluster struct {
 	*apachekafka.Cluster
 	seeds     kgo.Opt
-	publisher wired.ClosingPublisher
+	publisher transporttest.ClosingPublisher
+}
+
+func (c cluster) transport() *outboxkafka.Transport {
+	return outboxkafka.NewTransport([]kgo.Opt{c.seeds}, outboxkafka.TransportConfig{
+		Publisher: outboxkafka.PublisherConfig{DeliveryTimeout: time.Minute},
+	})
 }
 
 // startShop places n orders of two mugs, and runs the relay and the inventory.
-func (c cluster) startShop(t *testing.T, n int) (*pgxpool.Pool, wired.Subscriber) {
+func (c cluster) startShop(t *testing.T, n int) (*pgxpool.Pool, transporttest.Subscriber) {
 	ctx, pool := t.Context(), postgresenv.Open(t)
 	check(t, db.Migrate(ctx, pool))
 	_, err := pool.Exec(ctx, "INSERT INTO stock (sku, available) VALUES ('mug', 1000)")
@@ -87,9 +93,8 @@ func (c cluster) startShop(t *testing.T, n int) (*pgxpool.Pool, wired.Subscriber
 	}
 	relay, err := outbox.NewRelay(store, c.publisher, outbox.Config{})
 	check(t, err)
-	inventory, err := outboxkafka.NewSubscriber(
-		[]kgo.Opt{c.seeds, kgo.ConsumerGroup("inventory"), kgo.ConsumeTopics("shop.orders")},
-		orders.NewInventory(store), outboxkafka.SubscriberConfig{})
+	group := transporttest.Group{Name: "inventory", Topics: []string{"shop.orders"}}
+	inventory, err := group.Subscribe(c.transport(), orders.NewInventory(store), subscribe.Config{})
 	check(t, err)
 	servicetest.Go(t, relay.Run)
 	servicetest.Go(t, inventory.Run)
