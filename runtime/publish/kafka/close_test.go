@@ -11,6 +11,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 // lateLeave forces an order that Close rarely produces by itself: its last poll returns something,
@@ -39,7 +40,7 @@ func TestRunLeavesNoGoroutineOfTheClient(t *testing.T) {
 		s, err := newSubscriber([]kgo.Opt{
 			kgo.Dialer(refuse), kgo.ConsumerGroup("stock"), kgo.ConsumeTopics("orders"),
 			kgo.WithHooks(lateLeave{ended}),
-		}, ignoring{}, SubscriberConfig{})
+		}, ignoring{}, subscribe.Config{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -35,9 +35,9 @@ func create(ctx context.Context, client *kgo.Client, config topicConfig, brokers
 			return err
 		}
 	}
-	config.Replicas = cmp.Or(config.Replicas,
+	config.replicas = cmp.Or(config.replicas,
 		max(min(3, len(brokers)), least.replicas, least.inSync))
-	inSync := min(config.Replicas, max(1, min(2, config.Replicas-1), least.inSync))
+	inSync := min(config.replicas, max(1, min(2, config.replicas-1), least.inSync))
 	settings := map[string]string{
 		cleanupPolicy: "delete", minInSync: strconv.Itoa(inSync),
 		uncleanElection: "false", retentionBytes: "-1",
@@ -79,17 +79,14 @@ func dropForbidden(settings map[string]string, reason *string) bool {
 
 func createRequest(config topicConfig, settings map[string]string) *kmsg.CreateTopicsRequest {
 	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic, t.NumPartitions = config.Name, int32(config.Partitions)
-	t.ReplicationFactor = int16(cmp.Or(config.Replicas, -1))
+	t.Topic, t.NumPartitions = config.name, int32(config.partitions)
+	t.ReplicationFactor = int16(cmp.Or(config.replicas, -1))
 	set := func(name, value string) {
 		t.Configs = append(t.Configs,
 			kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		set(name, settings[name])
-	}
-	if config.Retention > 0 {
-		set(retentionTime, strconv.FormatInt(config.Retention.Milliseconds(), 10))
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.Topics = append(request.Topics, t)

@@ -5,7 +5,8 @@
 //
 // # New topics
 //
-// EnsureTopic waits up to 30 s for the brokers to learn of a new topic, which has these settings:
+// Transport.Ensure waits up to 30 s for the brokers to learn of a new topic, which has these
+// settings:
 //
 //   - min.insync.replicas is 2 with three or more replicas, and otherwise 1. A higher cluster
 //     default is used instead, up to the number of replicas. The publisher waits for all in-sync
@@ -13,8 +14,8 @@
 //   - cleanup.policy is delete, because compaction keeps only the last event of a key.
 //   - unclean.leader.election.enable is false, and retention.bytes is -1.
 //
-// If the cluster's policy forbids a setting, EnsureTopic omits it and checks the inherited value.
-// The verify command also warns of min.insync.replicas=1 if the cluster's default is higher.
+// If the cluster's policy forbids a setting, Ensure omits it, and Check examines the inherited
+// value. The verify command also warns of min.insync.replicas=1 if the cluster's default is higher.
 //
 // # Publishing
 //
@@ -41,6 +42,6 @@
 //   - If the topic was deleted and recreated, it rejoins after five seconds.
 //   - If another producer uses transactions, an open one delays later records.
 //
-// When a partition moves, its handlers may run for SubscriberConfig.DrainTimeout, and the member
-// reads nothing new meanwhile. Without a Transport, kgo.SessionTimeout defaults to 45 s.
+// When a partition moves, its handlers may run for subscribe.Config.DrainTimeout, and the member
+// reads nothing new meanwhile.
 package outboxkafka

@@ -19,7 +19,7 @@ const acceptVariable = "OUTBOXGEN_KAFKA_ACCEPT_LOSS"
 
 var (
 	_ outbox.DurabilityChecker = (*publisher)(nil)
-	_ outbox.DurabilityChecker = (*sweeper)(nil)
+	_ outbox.DurabilityChecker = Sweeper{}
 )
 
 // CheckDurability implements outbox.DurabilityChecker. It reports a compacted topic.
@@ -44,7 +44,7 @@ func (p *publisher) CheckDurability(ctx context.Context, topic string) ([]string
 
 // CheckDurability implements outbox.DurabilityChecker. The relay leaves a held topic's events in
 // the outbox, although Debezium publishes them.
-func (s *sweeper) CheckDurability(ctx context.Context, topic string) ([]string, error) {
+func (s Sweeper) CheckDurability(ctx context.Context, topic string) ([]string, error) {
 	return s.topics.CheckDurability(ctx, topic)
 }
 

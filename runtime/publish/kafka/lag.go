@@ -16,13 +16,13 @@ import (
 
 // Lag returns the number of messages after the group's committed offsets, in all partitions of its
 // topics. It asks the brokers, so it also covers partitions that are paused or assigned to other
-// members. Unless Run is running, it works only for a Transport's subscriber.
+// members. Unless Run is running, it connects for each call.
 func (s *subscriber) Lag(ctx context.Context) (int64, error) {
 	if client := s.client.Load(); client != nil {
 		return s.measureLag(ctx, client, client.GetConsumeTopics())
 	}
 	if s.topics == nil {
-		return 0, errors.New("outboxkafka: lag: the subscriber is not running")
+		return 0, errors.New("outboxkafka: lag: the consumer has no topics")
 	}
 
 	// A client without topics does not join its group, and so takes no partitions.

@@ -103,7 +103,7 @@ func messageLimit(settings map[string]string) (limit int, known bool) {
 // CheckLimits returns an error if the max.message.bytes of a captured type's topic is below the
 // size that the connector may send; see SweeperConfig.AllowSmallTopics. It returns a warning for
 // each limit that it cannot read. A relay calls it when it starts, and stops at the error.
-func (s *sweeper) CheckLimits(
+func (s Sweeper) CheckLimits(
 	ctx context.Context, types []outbox.PayloadType,
 ) (warnings []string, err error) {
 	return recordLimitsOf(types, s.config.AllowSmallTopics).check(ctx, s.topics.client)

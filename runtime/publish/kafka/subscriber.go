@@ -38,23 +38,18 @@ import (
 //
 // A message that is not handled within the topic's retention is lost. Run logs an error, and in a
 // service it also raises an alert. If the group's offsets have expired too, it looks like a new
-// group, and a warning is logged instead. A subscriber from NewSubscriber also warns about topic
-// settings that can lose messages.
+// group, and a warning is logged instead.
 type subscriber struct {
 	options []kgo.Opt
-	config  SubscriberConfig
+	config  subscribe.Config
 	parts   *subscribe.Subscriber // runs once for each partition
 	member  atomic.Pointer[member]
 	client  atomic.Pointer[kgo.Client] // of member
 	joined  broker.Signal
 
-	progress     sync.Map // from each place to its *broker.Progress
-	hasTransport bool     // whose Check reports the topics' settings, unless their loss is accepted
-	topics       []string // those of the options, if a transport has set them
+	progress sync.Map // from each place to its *broker.Progress
+	topics   []string // those of the options, for Lag while Run is not running
 }
-
-// SubscriberConfig configures a subscriber. A zero field selects its default.
-type SubscriberConfig = subscribe.Config
 
 // newSubscriber returns a subscriber. Each call to Run creates its own client from the options,
 // which name the brokers, the group and the topics:
@@ -70,7 +65,7 @@ type SubscriberConfig = subscribe.Config
 // new group starts at the oldest message regardless of kgo.ConsumeStartOffset, because a later
 // start would lose events published before the first commit.
 func newSubscriber(
-	options []kgo.Opt, handler inbox.Handler, config SubscriberConfig,
+	options []kgo.Opt, handler inbox.Handler, config subscribe.Config,
 ) (*subscriber, error) {
 	parts, err := subscribe.New(standby{}, handler, config)
 	if err != nil {
@@ -156,9 +151,6 @@ func (s *subscriber) runMember(running context.Context) error {
 	defer m.commitRegularly(client)()
 	m.waitForBrokers(client)
 	var checking sync.WaitGroup
-	if !s.hasTransport {
-		checking.Go(func() { m.checkTopics(client) })
-	}
 	checking.Go(func() {
 		if m.awaitJoin(client) {
 			s.joined.Fire()

@@ -32,22 +32,20 @@ type SweeperConfig struct {
 // Sweeper finds the events that Debezium has published. Pass it to outbox.NewRelay, unwrapped, in
 // place of a Publisher. The relay then removes an event from the outbox only after reading it from
 // Kafka, so losing the replication slot loses no event. Several sweepers share the partitions.
-type Sweeper interface {
-	outbox.Watcher
-	// Close closes the connections on which the sweeper checks topics.
-	Close()
-}
-
-type sweeper struct {
-	options []kgo.Opt
+//
+// Use NewSweeper to get one. Copies of a Sweeper share its connections.
+type Sweeper struct {
+	options *[]kgo.Opt // a pointer, because comparing publishers that hold a slice would panic
 	topics  *publisher // only describes topics
 	config  SweeperConfig
 }
 
+var _ outbox.Watcher = Sweeper{}
+
 // NewSweeper returns a sweeper. It does not connect yet. The options are as for NewTransport.
 func NewSweeper(options []kgo.Opt, config SweeperConfig) (Sweeper, error) {
 	if config.Group == "" {
-		return nil, errors.New("outboxkafka: a sweeper needs a Group")
+		return Sweeper{}, errors.New("outboxkafka: a sweeper needs a Group")
 	}
 	all := slices.Concat(impatient, []kgo.Opt{kgo.FetchMaxBytes(8 << 20)}, options, []kgo.Opt{
 		kgo.ConsumerGroup(config.Group), kgo.AutoCommitMarks(),
@@ -56,32 +54,34 @@ func NewSweeper(options []kgo.Opt, config SweeperConfig) (Sweeper, error) {
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), // subscribers skip aborted records
 	})
 	if err := kgo.ValidateOpts(all...); err != nil {
-		return nil, fmt.Errorf("outboxkafka: new sweeper: %w", err)
+		return Sweeper{}, fmt.Errorf("outboxkafka: new sweeper: %w", err)
 	}
 	topics, err := newPublisher(options, PublisherConfig{AcceptLoss: config.AcceptLoss})
 	if err != nil {
-		return nil, err
+		return Sweeper{}, err
 	}
-	return &sweeper{options: noticeNewPartitions(all), topics: topics, config: config}, nil
+	return Sweeper{options: new(noticeNewPartitions(all)), topics: topics, config: config}, nil
 }
 
-// Close implements Sweeper.
-func (s *sweeper) Close() { s.topics.Close() }
+// Close closes the connections on which the sweeper checks topics. Call it after the relay has
+// stopped.
+func (s Sweeper) Close() { s.topics.Close() }
 
 // Publish always fails, and costs no attempt. A relay calls it only if a wrapper hides the Sweeper.
-func (s *sweeper) Publish(context.Context, *outbox.Message) error {
+func (s Sweeper) Publish(context.Context, *outbox.Message) error {
 	return outbox.Unreachable(errors.New(
 		"outboxkafka: a sweeper cannot publish; pass it to the relay without a wrapper or router"))
 }
 
-// CheckTopic checks a topic as the transport's publisher does.
-func (s *sweeper) CheckTopic(ctx context.Context, topic string) error {
+// CheckTopic returns an error if a topic does not exist or can lose events, or if no broker answers
+// before ctx ends. It checks settings only if the brokers let the user read them (DescribeConfigs).
+func (s Sweeper) CheckTopic(ctx context.Context, topic string) error {
 	return s.topics.CheckTopic(ctx, topic)
 }
 
 // MaxPayload implements outbox.SizeLimiter. It uses only the topic's limit, since the connector has
 // its own client, and returns 0 if the brokers do not disclose it.
-func (s *sweeper) MaxPayload(ctx context.Context, topic string) (int, error) {
+func (s Sweeper) MaxPayload(ctx context.Context, topic string) (int, error) {
 	found, err := describe(ctx, s.topics.client, topic)
 	if err != nil {
 		return 0, fmt.Errorf("outboxkafka: topic %s: %w", topic, err)
@@ -98,13 +98,14 @@ const (
 	sweepIdle  = 5 * time.Second        // between checks of the brokers and the list of topics
 )
 
-// WatchBroker implements outbox.Watcher.
-func (s *sweeper) WatchBroker(ctx context.Context, p eventstore.WatchParams) error {
+// WatchBroker implements outbox.Watcher, and is for the relay to call. It joins the sweepers' group
+// and reports each event that it reads, until ctx ends or reading fails.
+func (s Sweeper) WatchBroker(ctx context.Context, p eventstore.WatchParams) error {
 	clientCtx, disconnect := context.WithCancel(context.WithoutCancel(ctx))
 	defer disconnect()
 	var joins joinWatch
 	client, err := kgo.NewClient(
-		append(slices.Clip(s.options), kgo.WithContext(clientCtx), kgo.WithHooks(&joins))...)
+		append(slices.Clip(*s.options), kgo.WithContext(clientCtx), kgo.WithHooks(&joins))...)
 	if err != nil {
 		return fmt.Errorf("outboxkafka: %w", err)
 	}
@@ -142,7 +143,7 @@ func (s *sweeper) WatchBroker(ctx context.Context, p eventstore.WatchParams) err
 }
 
 // sweep settles the next records. After an error, such as a recreated topic, it needs a new client.
-func (s *sweeper) sweep(ctx context.Context, client *kgo.Client, p eventstore.WatchParams) error {
+func (s Sweeper) sweep(ctx context.Context, client *kgo.Client, p eventstore.WatchParams) error {
 	polling, cancel := context.WithTimeout(ctx, sweepIdle)
 	defer cancel()
 	fetches := client.PollRecords(polling, sweepSize)

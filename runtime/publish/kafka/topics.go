@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -14,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -22,59 +19,27 @@ var _ outbox.SizeLimiter = (*publisher)(nil)
 
 // topicConfig describes a topic that must exist.
 type topicConfig struct {
-	wired.Topic
-	messageBytes int // the lowest max.message.bytes of a new topic
-}
-
-// EnsureTopic creates a topic with durable settings if it does not exist. With three replicas,
-// every acknowledged message is on at least two brokers. The options are as for NewTransport.
-// Several processes may call EnsureTopic at once. Consumer groups need no such set-up.
-//
-// EnsureTopic never changes an existing topic. If the topic's settings can lose events, or it has
-// fewer partitions or replicas than config requires, the error explains how to fix it.
-func EnsureTopic(ctx context.Context, options []kgo.Opt, config wired.Topic) error {
-	if config.Partitions < 1 || config.Partitions > math.MaxInt32 {
-		return fmt.Errorf("outboxkafka: topic %s: Partitions is %d; it must be between 1 and %d",
-			config.Name, config.Partitions, math.MaxInt32)
-	}
-	client, err := kgo.NewClient(slices.Concat(options, []kgo.Opt{kgo.DisableClientMetrics()})...)
-	if err != nil {
-		return fmt.Errorf("outboxkafka: topic %s: %w", config.Name, err)
-	}
-	defer client.Close()
-	found, err := findOrCreate(ctx, client, topicConfig{Topic: config})
-	if err != nil {
-		return fmt.Errorf("outboxkafka: %w", err)
-	}
-	problems := found.problems()
-	if found.partitions < config.Partitions {
-		problems = append(problems, fmt.Sprintf("it has %d partitions, and %d are configured: "+
-			"lower Partitions, since adding partitions moves keys", found.partitions,
-			config.Partitions))
-	}
-	if found.replicas < config.Replicas {
-		problems = append(problems, fmt.Sprintf("it has %d replicas, and %d are required: assign "+
-			"it to more brokers", found.replicas, config.Replicas))
-	}
-	return problem(config.Name, problems)
+	name                 string
+	partitions, replicas int // as in TransportConfig
+	messageBytes         int // the lowest max.message.bytes of a new topic
 }
 
 func findOrCreate(
 	ctx context.Context, client *kgo.Client, config topicConfig,
 ) (description, error) {
-	found, err := describe(ctx, client, config.Name)
+	found, err := describe(ctx, client, config.name)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		// Another process may have been faster, and a request that timed out may still succeed.
 		err := create(ctx, client, config, found.brokers)
 		if err != nil && !isAny(err, []error{kerr.TopicAlreadyExists, kerr.RequestTimedOut}) {
-			return found, fmt.Errorf("create topic %s: %w", config.Name, err)
+			return found, fmt.Errorf("create topic %s: %w", config.name, err)
 		}
 	}
 	if kerr.IsRetriable(err) { // this includes the missing topic above
-		found, err = awaitTopic(ctx, client, config.Name)
+		found, err = awaitTopic(ctx, client, config.name)
 	}
 	if err != nil {
-		return found, fmt.Errorf("topic %s: %w", config.Name, err)
+		return found, fmt.Errorf("topic %s: %w", config.name, err)
 	}
 	return found, nil
 }
@@ -107,20 +72,6 @@ func (d description) belowDefault(ctx context.Context, client *kgo.Client) (fix 
 		}
 	}
 	return ""
-}
-
-// checkTopics logs which settings of the group's topics lose messages. What else is wrong with a
-// topic, reading it will tell.
-func (m *member) checkTopics(client *kgo.Client) {
-	for _, topic := range client.OptValue(kgo.ConsumeTopics).([]string) {
-		found, err := describe(m.ctx, client, topic)
-		if err != nil {
-			continue
-		}
-		if err := problem(topic, found.problems()); err != nil {
-			m.log.Warn("a topic may lose messages", "error", err)
-		}
-	}
 }
 
 // MaxPayload implements outbox.SizeLimiter using the lower of the topic's and the client's limits.

@@ -81,17 +81,17 @@ func (t *Transport) Ensure(ctx context.Context, topology transport.Topology) err
 	}
 	defer client.Close()
 	for _, topic := range t.topics(topology) {
-		_, err := locate(ctx, client, topic.Name)
+		_, err := locate(ctx, client, topic.name)
 		if errors.Is(err, kerr.UnknownTopicOrPartition) {
 			err = t.createTopic(ctx, client, topic)
 			if isAny(err, forbidden) || errors.Is(err, kerr.PolicyViolation) {
-				if !topology.Publishes(topic.Name) {
+				if !topology.Publishes(topic.name) {
 					continue
 				}
 				return fmt.Errorf("outboxkafka: %w; have an administrator create it", err)
 			}
 		} else if err != nil {
-			err = fmt.Errorf("topic %s: %w", topic.Name, err)
+			err = fmt.Errorf("topic %s: %w", topic.name, err)
 		}
 		if err != nil && !isAny(err, forbidden) {
 			return setupError(err)
@@ -114,7 +114,7 @@ func (t *Transport) topics(topology transport.Topology) (all []topicConfig) {
 	limits := recordLimitsOf(topology.Types, false) // even with Poll, which precedes the switch
 	add := func(name string, partitions int) {
 		all = append(all, topicConfig{
-			Name: name, Partitions: partitions, Replicas: t.config.Replicas,
+			name: name, partitions: partitions, replicas: t.config.Replicas,
 			messageBytes: limits.required(name),
 		})
 	}
@@ -185,7 +185,7 @@ func (t *Transport) Subscriber(
 	if err != nil {
 		return nil, err
 	}
-	s.hasTransport, s.topics = true, c.AllTopics()
+	s.topics = c.AllTopics()
 	return s, nil
 }
 

@@ -8,7 +8,6 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker/report"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
@@ -63,7 +62,7 @@ func (t *Transport) checkTopic(
 
 func (t *Transport) checkConsumer(
 	ctx context.Context, c *connection, r *report.Report, consumer transport.Consumer,
-	queue wired.Queue,
+	queue queueConfig,
 ) {
 	about := r.About(consumer.Name, "")
 	switch err := c.checkQueue(ctx, queue); {

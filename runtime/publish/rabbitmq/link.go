@@ -17,9 +17,8 @@ const (
 )
 
 var (
-	errUnroutable = errors.New("no queue is bound for this event; start a consumer, or call " +
-		"EnsureQueue")
-	errNacked = errors.New("a bound queue is full or unavailable")
+	errUnroutable = errors.New("no queue is bound for this event; start a consumer, or run setup")
+	errNacked     = errors.New("a bound queue is full or unavailable")
 )
 
 // link is a publisher's connection. Each running batch has a channel to itself, so that a channel

@@ -17,7 +17,6 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
-	"github.com/outboxgen/outboxgen/internal/wired"
 )
 
 var errNoManagement = errors.New("outboxrabbitmq: Server.ManagementURL is not set")
@@ -62,7 +61,7 @@ func (s Server) queue(ctx context.Context, name string) (q queueInfo, err error)
 // problems lists the arguments that can lose or reorder events.
 func (q queueInfo) problems() []string {
 	settings := map[string]any{}
-	for key := range argumentsOf(wired.Queue{}) {
+	for key := range argumentsOf(queueConfig{}) {
 		settings[key] = "unset"
 	}
 	maps.Copy(settings, q.Arguments)

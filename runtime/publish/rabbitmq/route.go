@@ -10,7 +10,6 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
-	"github.com/outboxgen/outboxgen/internal/wired"
 )
 
 // errNoRoute is wrapped by the errors of a queue that its topic's events do not reach.
@@ -18,7 +17,7 @@ var errNoRoute = errors.New("events do not reach the queue")
 
 // bindExisting binds a queue to the topics whose exchanges exist, and returns the others.
 func (c *connection) bindExisting(
-	ctx context.Context, queue wired.Queue, topics []string,
+	ctx context.Context, queue queueConfig, topics []string,
 ) (missing []string, err error) {
 	for _, topic := range topics {
 		if isMissing(c.findExchange(topic)) {

@@ -11,7 +11,6 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
@@ -27,7 +26,7 @@ type session struct {
 	received       atomic.Bool // since watch last looked
 }
 
-func openSession(ctx context.Context, server Server, config wired.Subscription) (*session, error) {
+func openSession(ctx context.Context, server Server, config subscriberConfig) (*session, error) {
 	conn, err := server.dial(ctx)
 	if err != nil {
 		return nil, err
@@ -43,14 +42,14 @@ func openSession(ctx context.Context, server Server, config wired.Subscription) 
 	return s, nil
 }
 
-func (s *session) open(ctx context.Context, config wired.Subscription) error {
+func (s *session) open(ctx context.Context, config subscriberConfig) error {
 	if err := s.checkArguments(ctx, config); err != nil {
 		return err
 	}
 	return s.subscribe()
 }
 
-func (s *session) checkArguments(ctx context.Context, config wired.Subscription) error {
+func (s *session) checkArguments(ctx context.Context, config subscriberConfig) error {
 	err := s.conn.checkQueue(ctx, config.Queue)
 	if hasCode(err, amqp.AccessRefused) {
 		config.Subscriber.Logger.Warn("outboxrabbitmq: the queue's arguments were not checked; " +

@@ -13,7 +13,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -26,6 +25,13 @@ const prefetch = 2000
 
 const defaultMaxHold = 20 * time.Minute
 
+// subscriberConfig configures a subscriber.
+type subscriberConfig struct {
+	Queue      queueConfig
+	MaxHold    time.Duration // as in TransportConfig
+	Subscriber subscribe.Config
+}
+
 // subscriber passes a queue's messages to an inbox, as described at [subscribe.Subscriber]. One
 // replica is active and the others stand by. Failed messages are retried from memory. A replica
 // that does not know an event's version hands the queue to the next one.
@@ -33,7 +39,7 @@ const defaultMaxHold = 20 * time.Minute
 // It has its own connection, so it continues during a resource alarm.
 type subscriber struct {
 	server  Server
-	config  wired.Subscription
+	config  subscriberConfig
 	core    *subscribe.Subscriber
 	current atomic.Pointer[session]
 	failure atomic.Pointer[error] // the result of the last attempt to subscribe
@@ -42,9 +48,9 @@ type subscriber struct {
 }
 
 // newSubscriber returns a subscriber that does nothing before Run. Create its queue with
-// [EnsureQueue].
+// [Transport.Ensure].
 func newSubscriber(
-	server Server, handler inbox.Handler, config wired.Subscription,
+	server Server, handler inbox.Handler, config subscriberConfig,
 ) (*subscriber, error) {
 	if err := errors.Join(server.validate(), validateQueue(config.Queue)); err != nil {
 		return nil, err

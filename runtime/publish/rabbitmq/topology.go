@@ -12,14 +12,20 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
-	"github.com/outboxgen/outboxgen/internal/wired"
 )
 
 // noDeliveryLimit is the only x-delivery-limit that is safe on all versions. RabbitMQ 4 defaults to
 // 20. Version 3 drops a message on its first return with -1, and reorders without a limit.
 const noDeliveryLimit = math.MaxInt32
 
-func argumentsOf(q wired.Queue) amqp.Table {
+// queueConfig describes a consumer's queue.
+type queueConfig struct {
+	Name      string     // which the consumer's replicas share
+	Topics    []string   // the exchanges to which the queue is bound
+	Arguments amqp.Table // as in TransportConfig
+}
+
+func argumentsOf(q queueConfig) amqp.Table {
 	arguments := amqp.Table{
 		"x-queue-type": "quorum", "x-single-active-consumer": true,
 		"x-overflow": "reject-publish", "x-delivery-limit": int32(noDeliveryLimit),
@@ -28,12 +34,12 @@ func argumentsOf(q wired.Queue) amqp.Table {
 	return arguments
 }
 
-func validateQueue(q wired.Queue) error {
+func validateQueue(q queueConfig) error {
 	if err := validateNames(append([]string{q.Name}, q.Topics...)...); err != nil {
 		return err
 	}
 	problems := settingProblems(argumentsOf(q), "x-")
-	if err := amqp.Table(q.Arguments).Validate(); err != nil {
+	if err := q.Arguments.Validate(); err != nil {
 		problems = append(problems, err.Error())
 	}
 	if len(problems) > 0 {
@@ -52,35 +58,14 @@ func validateNames(names ...string) error {
 	return nil
 }
 
-// EnsureTopic creates a durable fanout exchange if the topic has none. It never changes an existing
-// one, and returns an error unless that is a durable fanout or topic exchange. During an outage the
-// error wraps outbox.ErrUnreachable.
-func EnsureTopic(ctx context.Context, server Server, topic string) error {
-	if err := validateNames(topic); err != nil {
-		return err
-	}
-	return server.with(ctx, func(c *connection) error { return c.ensureExchange(ctx, topic) })
-}
-
-// EnsureQueue creates a queue, its topics and its bindings if they are missing. It never changes an
-// existing queue or removes a binding. It fails if events cannot reach the queue, or if the queue
-// has other arguments that the management API does not show to be safe. During an outage the error
-// wraps outbox.ErrUnreachable.
+// ensureQueue creates a queue, its topics and its bindings if they are missing, apart from the
+// exchanges of foreign topics. It never changes an existing queue or removes a binding. It fails if
+// events cannot reach the queue, or if the queue has other arguments that the management API does
+// not show to be safe. If the queue is read elsewhere, its arguments are only advice.
 //
 // A queue receives only the events that are published after it was bound.
-func EnsureQueue(ctx context.Context, server Server, queue wired.Queue) error {
-	if err := validateQueue(queue); err != nil {
-		return err
-	}
-	return server.with(ctx, func(c *connection) error {
-		return c.ensureQueue(ctx, queue, nil, false)
-	})
-}
-
-// ensureQueue does not create the exchanges of foreign topics. If the queue is read elsewhere, its
-// argumentsOf are only advice.
 func (c *connection) ensureQueue(
-	ctx context.Context, queue wired.Queue, foreign []string, elsewhere bool,
+	ctx context.Context, queue queueConfig, foreign []string, elsewhere bool,
 ) error {
 	err := c.declareQueue(ctx, queue)
 	if hasCode(err, amqp.AccessRefused) || elsewhere && hasCode(err, amqp.PreconditionFailed) {
@@ -99,7 +84,8 @@ func (c *connection) ensureQueue(
 	return err
 }
 
-// ensureExchange treats the settings of an existing exchange as advice.
+// ensureExchange creates a durable fanout exchange if the topic has none. It never changes an
+// existing exchange, and treats its settings as advice.
 func (c *connection) ensureExchange(ctx context.Context, name string) error {
 	err := c.declareExchange(name)
 	if hasCode(err, amqp.PreconditionFailed) {
@@ -133,7 +119,7 @@ func (c *connection) findExchange(name string) error {
 }
 
 // declareQueue creates a queue or compares its arguments, which AMQP offers no other way to read.
-func (c *connection) declareQueue(ctx context.Context, q wired.Queue) error {
+func (c *connection) declareQueue(ctx context.Context, q queueConfig) error {
 	return c.explainDeclaration(ctx, q, c.declare(q.Name, argumentsOf(q)))
 }
 
@@ -146,7 +132,7 @@ func (c *connection) declare(queue string, arguments amqp.Table) error {
 
 // explainDeclaration describes the error of a declaration. It accepts other arguments if the
 // management API shows that they are safe.
-func (c *connection) explainDeclaration(ctx context.Context, q wired.Queue, err error) error {
+func (c *connection) explainDeclaration(ctx context.Context, q queueConfig, err error) error {
 	switch {
 	case hasCode(err, amqp.PreconditionFailed):
 		if found, err := c.server.queue(ctx, q.Name); err == nil && found.problems() == nil {
@@ -176,7 +162,7 @@ const guardArgument = "x-initial-cluster-size"
 // checkQueue returns an error if the queue is missing or has other arguments. It never creates the
 // queue, even if somebody deletes it during the check. A new queue would have no bindings, so its
 // subscriber would silently receive nothing.
-func (c *connection) checkQueue(ctx context.Context, q wired.Queue) error {
+func (c *connection) checkQueue(ctx context.Context, q queueConfig) error {
 	if _, err := c.findQueue(q.Name); err != nil {
 		return err
 	}

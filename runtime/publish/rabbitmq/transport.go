@@ -13,7 +13,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	"github.com/outboxgen/outboxgen/internal/runtime/broker/codecs"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -89,8 +88,8 @@ func (t *Transport) validate(topology transport.Topology) error {
 	return err
 }
 
-func (t *Transport) queue(topology transport.Topology, c transport.Consumer) wired.Queue {
-	return wired.Queue{
+func (t *Transport) queue(topology transport.Topology, c transport.Consumer) queueConfig {
+	return queueConfig{
 		Name: topology.Group(c), Topics: c.AllTopics(), Arguments: t.config.Arguments,
 	}
 }
@@ -130,7 +129,7 @@ func (t *Transport) Publisher(
 func (t *Transport) Subscriber(
 	_ context.Context, topology transport.Topology, c transport.Consumer, config subscribe.Config,
 ) (transport.Subscriber, error) {
-	s, err := newSubscriber(t.server, c.Handler, wired.Subscription{
+	s, err := newSubscriber(t.server, c.Handler, subscriberConfig{
 		Queue: t.queue(topology, c), MaxHold: t.config.MaxHold, Subscriber: config,
 	})
 	if err = cmp.Or(t.env.Err(), err); err != nil {

@@ -29,7 +29,7 @@ func (p *publisher) CheckTopic(ctx context.Context, topic string) error {
 	}
 	if err := p.server.with(ctx, func(c *connection) error {
 		if err := c.findExchange(topic); isMissing(err) {
-			return fmt.Errorf("%w; create it with EnsureTopic", err)
+			return fmt.Errorf("%w; create it, or run setup", err)
 		} else if err != nil && !isRefusal(err) {
 			return err
 		}

@@ -10,7 +10,6 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 )
 
@@ -26,7 +25,7 @@ func TestRedeliverySettingsAreCheckedAsArgumentsAndPolicies(t *testing.T) {
 	} {
 		api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			_ = json.NewEncoder(w).Encode(amqp.Table{
-				"arguments":                   argumentsOf(wired.Queue{}),
+				"arguments":                   argumentsOf(queueConfig{}),
 				"effective_policy_definition": amqp.Table{c.key: c.value},
 			})
 		}))
@@ -34,8 +33,8 @@ func TestRedeliverySettingsAreCheckedAsArgumentsAndPolicies(t *testing.T) {
 		server := Server{
 			URLs: []string{"amqp://" + api.Listener.Addr().String()}, ManagementURL: api.URL,
 		}
-		_, err := newSubscriber(server, struct{ inbox.Handler }{}, wired.Subscription{
-			Queue: wired.Queue{Name: "q", Arguments: amqp.Table{"x-" + c.key: c.value}},
+		_, err := newSubscriber(server, struct{ inbox.Handler }{}, subscriberConfig{
+			Queue: queueConfig{Name: "q", Arguments: amqp.Table{"x-" + c.key: c.value}},
 		})
 		for _, err := range []error{err, server.checkPolicies(t.Context(), "q", 20*time.Minute)} {
 			if c.safe != (err == nil) || err != nil && !strings.Contains(err.Error(), c.key) {

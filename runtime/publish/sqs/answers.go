@@ -74,7 +74,7 @@ func (s *source) sendAnswers(ctx context.Context) {
 		}
 		now, last := time.Now().Unix(), logged.Load()
 		if err != nil && now-last > 10 && logged.CompareAndSwap(last, now) {
-			s.config.Subscriber.Logger.WarnContext(ctx, "outboxsqs: deleting or extending "+
+			s.config.shared.Logger.WarnContext(ctx, "outboxsqs: deleting or extending "+
 				"messages failed, so they will be redelivered", "error", err)
 		}
 	}

@@ -16,11 +16,11 @@
 //
 // # Queues and subscriptions
 //
-// EnsureQueue creates a high-throughput FIFO queue and subscribes it with raw delivery. If the
+// Transport.Ensure creates a high-throughput FIFO queue and subscribes it with raw delivery. If the
 // queue's policy does not certainly admit a topic, it adds the topic to the statement
 // OutboxgenTopics. Subscribers also read deliveries that are not raw.
 //
-// EnsureQueue and verify fail if SNS cannot deliver because of the queue's policy, a lower
+// Ensure and verify fail if SNS cannot deliver because of the queue's policy, a lower
 // MaximumMessageSize or the key alias/aws/sqs. The verify command warns of a policy with unusual
 // conditions, a retention below 14 days, a filter policy and a subscription whose queue is missing.
 //

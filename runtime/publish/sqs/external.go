@@ -6,7 +6,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 )
 
@@ -16,7 +15,7 @@ func (q queue) isStandard() bool { return !isFIFO(aws.ToString(q.url)) }
 
 // checkKind refuses a standard queue unless all its topics are external. A handler, if it is known,
 // must declare no key on them.
-func checkKind(c wired.SQSQueue, handler inbox.Handler) error {
+func checkKind(c queueConfig, handler inbox.Handler) error {
 	isOwn := func(topic string) bool { return !slices.Contains(c.External, topic) }
 	if isFIFO(c.Name) || len(c.Topics) == 0 || slices.ContainsFunc(c.Topics, isOwn) {
 		return checkFIFO(c.Name)
@@ -31,7 +30,7 @@ func checkKind(c wired.SQSQueue, handler inbox.Handler) error {
 }
 
 // withExternal adds the topics on which a handler has external events to c.External.
-func withExternal(c wired.SQSQueue, handler inbox.Handler) wired.SQSQueue {
+func withExternal(c queueConfig, handler inbox.Handler) queueConfig {
 	for _, f := range formatsOf(handler) {
 		if f.External && !slices.Contains(c.External, f.Topic) {
 			c.External = append(slices.Clip(c.External), f.Topic)

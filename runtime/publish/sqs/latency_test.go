@@ -21,7 +21,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -129,9 +128,9 @@ func (h keyHandler) Handle(_ context.Context, m *outbox.Message) (inbox.Outcome,
 
 // runOnSlowQueue runs a replica with the scaffold's settings. It opens no connection.
 func runOnSlowQueue(t *testing.T, client aws.HTTPClient, h keyHandler) (stop func()) {
-	config := SubscriberConfig{Queue: wired.SQSQueue{Name: "q.fifo"},
+	config := SubscriberConfig{queue: queueConfig{Name: "q.fifo"},
 		VisibilityTimeout: 10 * time.Second}
-	config.Subscriber.Logger = slog.New(slog.DiscardHandler)
+	config.shared.Logger = slog.New(slog.DiscardHandler)
 	s, err := newSubscriber(Account{SQS: sqs.New(sqs.Options{
 		Region: "us-east-1", BaseEndpoint: aws.String("http://127.0.0.1"), HTTPClient: client,
 		Credentials: aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {

@@ -140,7 +140,7 @@ type cachedTarget struct {
 const maxStale = 10 * time.Minute
 
 var errNoSubscription = errors.New("the SNS topic has no subscription, so its events stay " +
-	"pending; start a consumer, or call EnsureQueue")
+	"pending; start a consumer, or run setup")
 
 func (p *publisher) target(ctx context.Context, topic string) (target, error) {
 	entry, _ := p.targets.LoadOrStore(topic, &cachedTarget{lock: make(chan struct{}, 1)})

@@ -39,7 +39,7 @@ func (s *source) Fetch(ctx context.Context, _ int, deliver func(*subscribe.Deliv
 		err = fmt.Errorf("%w (%w)", err, subscribe.ErrConsumerGone)
 	}
 	if err != nil {
-		return fmt.Errorf("outboxsqs: queue %s: %w", s.config.Queue.Name, err)
+		return fmt.Errorf("outboxsqs: queue %s: %w", s.config.queue.Name, err)
 	}
 	for _, m := range messages {
 		s.checkAge(ctx, m)
@@ -54,7 +54,7 @@ func (s *source) receive(ctx context.Context) ([]sqstypes.Message, error) {
 		wait = time.Second // Joined waits for the first poll
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
-		q, err := s.account.findQueue(ctx, s.config.Queue.Name)
+		q, err := s.account.findQueue(ctx, s.config.queue.Name)
 		if err = cmp.Or(err, q.checkRedrive()); err != nil {
 			return nil, err
 		}
@@ -83,7 +83,7 @@ func (s *source) receive(ctx context.Context) ([]sqstypes.Message, error) {
 func (s *source) DeliveryLimit(ctx context.Context) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	q, err := s.account.findQueue(ctx, s.config.Queue.Name)
+	q, err := s.account.findQueue(ctx, s.config.queue.Name)
 	return q.maxReceives(), err
 }
 
@@ -94,7 +94,7 @@ func (s *source) checkAge(ctx context.Context, m sqstypes.Message) {
 	retention := time.Duration(s.queue.number("MessageRetentionPeriod")) * time.Second
 	if err == nil && age > retention/2 && time.Since(s.loggedAge) > time.Minute {
 		s.loggedAge = time.Now()
-		s.config.Subscriber.Logger.ErrorContext(ctx, "outboxsqs: messages have used over half "+
+		s.config.shared.Logger.ErrorContext(ctx, "outboxsqs: messages have used over half "+
 			"the queue's retention, after which SQS deletes them unhandled",
 			"age", age.Round(time.Second), "retention", retention)
 	}
@@ -112,7 +112,7 @@ func (s *source) deliveryOf(m sqstypes.Message) *subscribe.Delivery {
 		group = "" // it names a tenant of a fair queue, and implies no order
 	}
 	d.Message, d.Err = in.decode(topic, former, group)
-	if in.topicARN == "" && d.Topic == s.config.Queue.Name {
+	if in.topicARN == "" && d.Topic == s.config.queue.Name {
 		external.Set(d.Message.Attributes, external.TopicIs, external.Queue)
 	}
 	return d
@@ -121,7 +121,7 @@ func (s *source) deliveryOf(m sqstypes.Message) *subscribe.Delivery {
 // topicOf falls back to the queue's name, because a raw delivery does not name its SNS topic. It
 // also returns the topic that older releases find, on which their ids depend.
 func (s *source) topicOf(in received) (topic, former string) {
-	q := s.config.Queue
+	q := s.config.queue
 	if topic := in.attributes[topicAttribute]; topic != "" && len(topic) <= 255 {
 		return topic, topic
 	}

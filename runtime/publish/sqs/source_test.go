@@ -10,7 +10,7 @@ import (
 func TestMessageGroupIsTheKeyOnlyOnAFIFOQueue(t *testing.T) {
 	for name, want := range map[string]string{"uploads.fifo": "tenant", "uploads": ""} {
 		s := source{subscriber: new(subscriber), queue: queue{url: &name}}
-		s.config.Queue.Topics = []string{"uploads"}
+		s.config.queue.Topics = []string{"uploads"}
 		d := s.deliveryOf(sqstypes.Message{
 			MessageId: aws.String("1"), Body: aws.String("{}"),
 			Attributes: map[string]string{"MessageGroupId": "tenant"},

@@ -9,17 +9,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
-// SubscriberConfig configures a Subscriber. The zero value of a field selects its default.
+// SubscriberConfig configures a Transport's subscribers. A zero field selects its default.
 type SubscriberConfig struct {
-	// Queue is the consumer's queue.
-	Queue wired.SQSQueue
 	// VisibilityTimeout is the delay before a crashed replica's messages are redelivered, from 1 s
-	// to 1 h. Handlers may run for longer. Defaults to 30 s.
+	// to 1 h. Handlers may run for longer. Defaults to 10 s.
 	VisibilityTimeout time.Duration
 	// WaitTime is the length of a long poll, from 1 s to 20 s. A shutdown waits for the poll, which
 	// could otherwise hide messages for VisibilityTimeout. Defaults to 5 s.
@@ -30,19 +27,21 @@ type SubscriberConfig struct {
 	// MaxHold is how long a key may fail before its messages return to the queue, up to 10 h. SQS
 	// refuses extensions after 12 h. Defaults to 1 h.
 	MaxHold time.Duration
-	// Subscriber has the settings that all brokers share.
-	Subscriber subscribe.Config
+
+	// The transport sets these fields for each consumer.
+	queue  queueConfig
+	shared subscribe.Config
 }
 
 // maxWaitTime is SQS's limit on a long poll.
 const maxWaitTime = 20 * time.Second
 
 func (c SubscriberConfig) withDefaults() SubscriberConfig {
-	c.VisibilityTimeout = cmp.Or(c.VisibilityTimeout, 30*time.Second)
+	c.VisibilityTimeout = cmp.Or(c.VisibilityTimeout, 10*time.Second)
 	c.WaitTime = cmp.Or(c.WaitTime, 5*time.Second)
 	c.MaxMessages = cmp.Or(c.MaxMessages, 2000)
 	c.MaxHold = cmp.Or(c.MaxHold, time.Hour)
-	c.Subscriber.Logger = cmp.Or(c.Subscriber.Logger, slog.Default()).With("queue", c.Queue.Name)
+	c.shared.Logger = cmp.Or(c.shared.Logger, slog.Default()).With("queue", c.queue.Name)
 	return c
 }
 
@@ -57,7 +56,7 @@ func (c SubscriberConfig) validate(handler inbox.Handler) error {
 	case c.MaxMessages < 0:
 		return errors.New("MaxMessages must not be negative")
 	}
-	return checkKind(c.Queue, handler)
+	return checkKind(c.queue, handler)
 }
 
 // subscriber passes a queue's messages to an inbox, as described at [subscribe.Subscriber].
@@ -70,7 +69,7 @@ type subscriber struct {
 }
 
 // newSubscriber returns a subscriber that does nothing before Run. Create its queue with
-// [EnsureQueue].
+// [Transport.Ensure].
 func newSubscriber(
 	account Account, handler inbox.Handler, config SubscriberConfig,
 ) (*subscriber, error) {
@@ -78,10 +77,10 @@ func newSubscriber(
 		return nil, err
 	}
 	config = config.withDefaults()
-	config.Queue = withExternal(config.Queue, handler)
-	core, err := subscribe.New(nil, handler, config.Subscriber)
+	config.queue = withExternal(config.queue, handler)
+	core, err := subscribe.New(nil, handler, config.shared)
 	if err = errors.Join(config.validate(handler), err); err != nil {
-		return nil, fmt.Errorf("outboxsqs: queue %s: %w", config.Queue.Name, err)
+		return nil, fmt.Errorf("outboxsqs: queue %s: %w", config.queue.Name, err)
 	}
 	return &subscriber{account, config, core}, nil
 }
@@ -118,8 +117,8 @@ func (s *subscriber) HeldBytes() int64 { return s.core.HeldBytes() }
 
 // Lag returns SQS's estimate of the messages that no replica has acknowledged.
 func (s *subscriber) Lag(ctx context.Context) (int64, error) {
-	q, err := s.account.findQueue(ctx, s.config.Queue.Name)
+	q, err := s.account.findQueue(ctx, s.config.queue.Name)
 	const count = "ApproximateNumberOfMessages"
 	return int64(q.number(count) + q.number(count+"NotVisible") + q.number(count+"Delayed")),
-		setupError("queue "+s.config.Queue.Name, err)
+		setupError("queue "+s.config.queue.Name, err)
 }

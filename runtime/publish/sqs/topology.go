@@ -14,38 +14,31 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
-	"github.com/outboxgen/outboxgen/internal/wired"
 )
 
 const maxRetentionSeconds = 14 * 24 * 60 * 60
 
-// EnsureTopic creates a topic's SNS topic or queue if it is missing, and never changes an existing
-// one. During an outage the error wraps outbox.ErrUnreachable.
-func EnsureTopic(ctx context.Context, account Account, topic string) error {
-	if err := account.validate(); err != nil {
-		return err
-	}
-	_, err := account.ensureTarget(ctx, topic)
-	return setupError("topic "+topic, err)
+// queueConfig describes a consumer's queue.
+type queueConfig struct {
+	// Name ends in .fifo. It may be the URL of an existing queue. Without SNS, it is the topic's
+	// destination. A standard queue can carry only external events without a key.
+	Name string
+	// Topics are the topics that the queue receives.
+	Topics []string
+	// External lists those of Topics that other systems publish to. They are subscribed without raw
+	// delivery, since only SNS's envelope names the topic and the notification's id.
+	External []string
 }
 
-// EnsureQueue creates a queue with the longest retention if it is missing. With SNS it also creates
+// ensureQueue creates a queue with the longest retention if it is missing. With SNS it also creates
 // missing topics, adds them to the queue's policy if necessary, and subscribes the queue. It
-// changes nothing else, and returns an error if the queue would lose or reorder events. During an
-// outage the error wraps outbox.ErrUnreachable.
+// changes nothing else, and returns an error if the queue would lose or reorder events. It accepts
+// any redrive policy if the queue is read elsewhere.
 //
 // A standard queue must exist already, and gets no subscriptions.
 //
 // A queue receives only the events that are published after it was subscribed.
-func EnsureQueue(ctx context.Context, account Account, config wired.SQSQueue) error {
-	if err := account.validate(); err != nil {
-		return err
-	}
-	return setupError("queue "+config.Name, account.ensureQueue(ctx, config, false))
-}
-
-// ensureQueue accepts any redrive policy if the queue is read elsewhere.
-func (a Account) ensureQueue(ctx context.Context, config wired.SQSQueue, elsewhere bool) error {
+func (a Account) ensureQueue(ctx context.Context, config queueConfig, elsewhere bool) error {
 	if err := checkKind(config, nil); err != nil {
 		return err
 	}
@@ -103,6 +96,8 @@ func (a Account) createQueue(ctx context.Context, name string) (queue, error) {
 	return q, err
 }
 
+// ensureTarget creates a topic's SNS topic or queue if it is missing, and never changes an existing
+// one.
 func (a Account) ensureTarget(ctx context.Context, topic string) (target, error) {
 	t, err := a.findTarget(ctx, topic)
 	if !isMissing(err) {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
-	"github.com/outboxgen/outboxgen/internal/wired"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 	"github.com/outboxgen/outboxgen/runtime/transport"
@@ -17,8 +16,7 @@ import (
 type TransportConfig struct {
 	// Publisher configures the publisher.
 	Publisher PublisherConfig
-	// Subscriber configures every subscriber. The transport sets its fields Queue and Subscriber,
-	// and VisibilityTimeout defaults to 10 s.
+	// Subscriber configures every subscriber.
 	Subscriber SubscriberConfig
 	// Queues replaces the queues of some consumers, by consumer name. A value is a name that ends
 	// in .fifo, or an existing queue's URL. A standard queue carries only external, keyless events.
@@ -70,8 +68,8 @@ func (t *Transport) Ensure(ctx context.Context, topology transport.Topology) err
 		}
 	}
 	for _, topic := range topology.Topics {
-		if err := EnsureTopic(ctx, account, topic); err != nil {
-			return err
+		if _, err := account.ensureTarget(ctx, topic); err != nil {
+			return setupError("topic "+topic, err)
 		}
 	}
 	return nil
@@ -79,7 +77,7 @@ func (t *Transport) Ensure(ctx context.Context, topology transport.Topology) err
 
 func (t *Transport) queueOf(
 	a Account, topology transport.Topology, c transport.Consumer,
-) (q wired.SQSQueue, err error) {
+) (q queueConfig, err error) {
 	for name := range t.config.Queues {
 		isNamed := func(c transport.Consumer) bool { return c.Name == name }
 		if !slices.ContainsFunc(topology.Consumers, isNamed) {
@@ -87,7 +85,7 @@ func (t *Transport) queueOf(
 				refusalf("it has a queue, but is not in the catalogue; correct its name"))
 		}
 	}
-	q = wired.SQSQueue{Name: Name(topology.Group(c)), Topics: c.AllTopics()}
+	q = queueConfig{Name: Name(topology.Group(c)), Topics: c.AllTopics()}
 	q = withExternal(q, c.Handler)
 	if c.Handler == nil { // its formats are unknown, and every subscriber can read an envelope
 		q.External = slices.DeleteFunc(c.AllTopics(), topology.Publishes)
@@ -139,9 +137,8 @@ func (t *Transport) Subscriber(
 		return nil, err
 	}
 	config := t.config.Subscriber
-	config.Subscriber = shared
-	config.VisibilityTimeout = cmp.Or(config.VisibilityTimeout, 10*time.Second)
-	if config.Queue, err = t.queueOf(account, topology, c); err != nil {
+	config.shared = shared
+	if config.queue, err = t.queueOf(account, topology, c); err != nil {
 		return nil, err
 	}
 	s, err := newSubscriber(account, c.Handler, config)

@@ -11,8 +11,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
-
-	"github.com/outboxgen/outboxgen/internal/wired"
 )
 
 // findings is the result of a check. Only problems fail the verify command.
@@ -74,15 +72,15 @@ func (p *publisher) CheckTopic(ctx context.Context, topic string) error {
 
 // CheckOrder returns an error if the queue or its subscriptions could reorder or lose events.
 func (s *subscriber) CheckOrder(ctx context.Context) error {
-	q, err := s.account.findQueue(ctx, s.config.Queue.Name)
+	q, err := s.account.findQueue(ctx, s.config.queue.Name)
 	if err != nil {
-		return setupError("queue "+s.config.Queue.Name, err)
+		return setupError("queue "+s.config.queue.Name, err)
 	}
-	return s.account.checkConsumer(ctx, q, s.config.Queue)
+	return s.account.checkConsumer(ctx, q, s.config.queue)
 }
 
 // checkConsumer checks a queue of this service.
-func (a Account) checkConsumer(ctx context.Context, q queue, config wired.SQSQueue) error {
+func (a Account) checkConsumer(ctx context.Context, q queue, config queueConfig) error {
 	var f findings
 	if q.isStandard() { // it has no order to keep, and its subscriptions are its sender's
 		f.checkRetention(q)
@@ -166,7 +164,7 @@ func (f *findings) checkSubscription(
 ) {
 	arn := t.subscriptionOf(q)
 	if arn == nil {
-		f.fail(q, "it is not subscribed to "+t.address+"; run setup, or call EnsureQueue")
+		f.fail(q, "it is not subscribed to "+t.address+"; run setup")
 		return
 	}
 	f.checkDelivery(q, t)
