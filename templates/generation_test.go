@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"flag"
 	"fmt"
+	"github.com/outboxgen/outboxgen/internal/runtime/store"
 	"io/fs"
 	"os"
 	"strings"
@@ -49,14 +50,18 @@ func TestChangedTemplatesRaiseTheGenerationOnce(t *testing.T) {
 func hashOfStoreTemplates(t *testing.T) string {
 	t.Helper()
 	hash := sha256.New()
-	err := fs.WalkDir(templates.FS, ".", func(name string, d fs.DirEntry, err error) error {
-		if err == nil && !d.IsDir() && !strings.HasPrefix(name, "scaffold/") {
-			fmt.Fprintf(hash, "%s\n%s", name, readFile(t, name))
+	for _, files := range []fs.FS{templates.FS, store.Queries} {
+		err := fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
+			if err != nil || d.IsDir() || strings.HasPrefix(name, "scaffold/") {
+				return err
+			}
+			text, err := fs.ReadFile(files, name)
+			fmt.Fprintf(hash, "%s\n%s", name, text)
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
 		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 	return fmt.Sprintf("%x", hash.Sum(nil))
 }

@@ -40,8 +40,7 @@ func outboxdbDirs(t *testing.T, top string) []string {
 		if err == nil && d.IsDir() && (d.Name() == "testdata" || len(path) > 1 && path[0] == '.') {
 			return fs.SkipDir
 		}
-		isRuntimes := strings.HasPrefix(path, "internal/runtime/store/tables/") // precompiled checks those
-		if err == nil && d.IsDir() && d.Name() == sql.Package && !isRuntimes {
+		if err == nil && d.IsDir() && d.Name() == sql.Package {
 			dirs = append(dirs, path)
 		}
 		return err

@@ -26,7 +26,9 @@ func TestMessagesKeepTheirContentsToThemselves(t *testing.T) {
 	letter := storage.DeadLetter{Message: stored, Error: "refused", DiedAt: time.Now()}
 	var out bytes.Buffer
 	for _, v := range []any{m, &m, []Message{m}, letter, &letter, []*Message{&m},
-		stored, &stored, &ledger.Event{Item: &eventstore.Item{Message: stored}}, eventstore.Item{Message: stored}} {
+		stored, &stored, &ledger.Event{Item: &eventstore.Item{Message: stored}},
+		eventstore.Item{Message: stored},
+	} {
 		for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q", "%x", "%d"} {
 			fmt.Fprintf(&out, verb+"\n", v)
 		}

@@ -20,7 +20,8 @@ import (
 // metered is a store that counts calls, and a publisher that records delays.
 type metered struct {
 	*memstore.Store
-	instance                                   *eventstore.Instance // its doorbell is rung once, after each commit
+	// The instance's doorbell is rung once, after each commit.
+	instance                                   *eventstore.Instance
 	reads, settles, notifies, marks, watermark atomic.Int64
 	notified                                   atomic.Pointer[time.Time]
 	stop                                       func()

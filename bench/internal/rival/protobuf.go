@@ -46,7 +46,8 @@ func (r ProtobufRelay) Prepare(ctx context.Context, db *lab.Database) error {
 		CREATE FUNCTION set_policy() RETURNS trigger LANGUAGE plpgsql
 			AS $$ BEGIN NEW.policy = '%s'; RETURN NEW; END $$;
 		CREATE TRIGGER set_policy BEFORE INSERT ON outbox
-			FOR EACH ROW EXECUTE FUNCTION set_policy()`, eventstore.Policy{Schema: eventstore.RegisteredSchema(orderSchema)}))
+			FOR EACH ROW EXECUTE FUNCTION set_policy()`,
+		eventstore.Policy{Schema: eventstore.RegisteredSchema(orderSchema)}))
 	return err
 }
 

@@ -102,7 +102,8 @@ func (s *erasureSite) fill(ctx context.Context, n int) error {
 	if _, err := s.db.Exec(ctx, fixtures.Schema("postgresql/personal")); err != nil {
 		return err
 	}
-	if _, err := parts.Of(s.store).Maintain(ctx, eventstore.MaintainParams{}); err != nil { // makes partitions
+	// Maintain creates the partitions.
+	if _, err := parts.Of(s.store).Maintain(ctx, eventstore.MaintainParams{}); err != nil {
 		return err
 	}
 	if _, err := s.db.Exec(ctx, `

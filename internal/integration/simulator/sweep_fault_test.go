@@ -109,11 +109,11 @@ func (in *injector) failures() []string {
 	return in.struck
 }
 
-// runtimeFunctions returns the runtime's functions on the stack, such as "inbox.Inbox.claim".
+// runtimeFunctions returns the runtime's functions on the stack, such as "inbox.engine.claim".
 func runtimeFunctions() string {
 	var names []string
 	for _, f := range callers() {
-		if strings.HasPrefix(f.Function, runtimePackages) {
+		if isRuntime(f) {
 			names = append(names, typeNoise.Replace(path.Base(f.Function)))
 		}
 	}
@@ -154,12 +154,16 @@ func (in *injector) recorded() []string {
 	return slices.Sorted(maps.Keys(in.calls))
 }
 
-const runtimePackages = "github.com/outboxgen/outboxgen/runtime/"
+// isRuntime reports whether a frame belongs to the runtime's public or private packages.
+func isRuntime(f runtime.Frame) bool {
+	const module = "github.com/outboxgen/outboxgen/"
+	return strings.HasPrefix(f.Function, module+"runtime/") ||
+		strings.HasPrefix(f.Function, module+"internal/runtime/")
+}
 
 // plumbing matches the packages that pass calls on for many callers.
 var plumbing = regexp.MustCompile(
-	`/(adapter|store|dbcall|enclosing|handlertx|wake|` +
-		`mysqlwatch|sqlconn|pgsession|replication|autoinc|xid)[./]`)
+	`/(store|dbcall|enclosing|handlertx|doorbell|sqlconn)[./]`)
 
 func callers() (all []runtime.Frame) {
 	var counters [128]uintptr
@@ -179,8 +183,7 @@ const siteDepth = 6
 func callSite(depth int) string {
 	var lines []string
 	for _, f := range callers() {
-		if len(lines) < depth && strings.HasPrefix(f.Function, runtimePackages) &&
-			!plumbing.MatchString(f.Function) {
+		if len(lines) < depth && isRuntime(f) && !plumbing.MatchString(f.Function) {
 			lines = append(lines, lineOf(f))
 		}
 	}
@@ -243,7 +246,7 @@ func (c *sweptConn) QueryContext(
 
 // PrepareContext fails only for a write. A read's caller cannot tell that failure from the query's.
 func (c *sweptConn) PrepareContext(_ context.Context, text string) (driver.Stmt, error) {
-	if writes(text) && c.in.mayStrike("PREPARE") && c.in.strikes("PREPARE@"+adapterSite()) {
+	if writes(text) && c.in.mayStrike("PREPARE") && c.in.strikes("PREPARE@"+transactionSite()) {
 		return nil, c.in.failure()
 	}
 	return textStmt{conn: c, text: text}, nil
@@ -262,7 +265,7 @@ func (c *sweptConn) call(ctx context.Context, st statement) (r *result, err erro
 		err = run()
 	case strings.HasPrefix(name, "PRAGMA") || name == "TakeLock":
 		// Every transaction begins with these, and BEGIN already fails for each caller.
-		if c.in.strikes(name + "@" + adapterSite()) {
+		if c.in.strikes(name + "@" + transactionSite()) {
 			return nil, c.in.failure()
 		}
 		err = run()
@@ -312,11 +315,11 @@ func (c *sweptConn) strikeByResult(
 
 func (r *result) hasRows() bool { return len(r.rows) > 0 || r.affected > 0 }
 
-// adapterSite returns the three innermost lines of a store's adapter on the stack.
-func adapterSite() string {
+// transactionSite returns the three innermost lines of package sqlitetx on the stack.
+func transactionSite() string {
 	var lines []string
 	for _, f := range callers() {
-		if len(lines) < 3 && strings.HasPrefix(f.Function, runtimePackages+"adapter") {
+		if len(lines) < 3 && strings.Contains(f.Function, "/store/sqlite/sqlitetx.") {
 			lines = append(lines, lineOf(f))
 		}
 	}

@@ -314,7 +314,7 @@ func oldRecord(w *trial) {
 	// expect years to pass between those two statements.
 	w.replica.stop()
 	w.setTime("inbox", "handled_at", longAgo)
-	w.mark("old-record", `inbox\.Inbox\.forget`, 1)
+	w.mark("old-record", `inbox\.engine\.forget`, 1)
 	w.restartUntil(0, "inbox")
 
 	w.awaitSome("inbox_horizon")

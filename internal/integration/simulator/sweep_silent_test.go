@@ -21,7 +21,7 @@ var silentCalls = []silentCall{
 	// The work is repeated at once in another way, which reports its own failure.
 	{`^PREPARE@.*prepareWanted`, "the statement runs without preparation"},
 	{
-		`inbox\.Inbox\.(applyBatch|claimAndCallEach|applyOrBisect|callSet)`,
+		`inbox\.engine\.(applyBatch|claimAndCallEach|applyOrBisect|callSet)`,
 		"the messages are handled singly",
 	},
 	{`waiting\.joint\.run`, "each caller makes its own call"},
@@ -40,7 +40,7 @@ var silentCalls = []silentCall{
 	{`presence\.(Notices|view)\.`, "the inbox's upkeep reports an outage"},
 	{`operation\.Now|Service\.checkPool`, "the roles report an outage"},
 	{`outbox\.ForwardWakeups`, "other processes poll, and the roles report an outage"},
-	{`inbox\.Inbox\.(sampleAttempt|refund)`, "the upkeep refunds an attempt that is owed"},
+	{`inbox\.engine\.(sampleAttempt|refund)`, "the upkeep refunds an attempt that is owed"},
 
 	// The runtime takes the safe answer, and asks again later.
 	{`waiting\.Store\.IsReserved`, "the key counts as reserved"},

@@ -16,23 +16,23 @@ var (
 	firstWords = regexp.MustCompile(`[A-Za-z_]+`)
 	closures   = regexp.MustCompile(`\.(func|Store\.|change\.).*`)
 	// storeFunction captures the name of a function in one of the runtime's stores.
-	storeFunction = regexp.MustCompile(
-		`/internal/runtime/store/(?:postgres|mysql|sqlite)\.(?:(?:Store|Outbox|Inbox|Keys)\.)?(.*)`)
+	storeFunction = regexp.MustCompile(`/internal/runtime/store/` +
+		`(?:postgres|mysql|sqlite|portable|sqlstore)\.(?:(?:Store|engine|Inbox|Keys)\.)?(.*)`)
 
 	// engineCode matches the functions that differ from one engine or driver to another.
-	engineCode = regexp.MustCompile(`/internal/(handlertx|store/(adapter|innodb|migrator|` +
-		`mysqlwatch|overflow|pgsession|pgsql|pgxtx|pgxwait|xid|autoinc|replication))[./]`)
+	engineCode = regexp.MustCompile(`/internal/runtime/(.*/)?(handlertx|innodb|migrator|` +
+		`mysqlwatch|overflow|pgsession|pgsql|pgxtx|pgxwait|xid|autoinc|replication)[./]`)
 	// passesOn matches those of them that only lie between a caller and its callback or statement.
 	// They would use up the places in a name.
 	passesOn = regexp.MustCompile(`^innodb\.(exec|Server\.(WithConn|Write|commit))\b|` +
 		`^mysqlwatch\.(Do|Conn\.(send|ExecContext|QueryContext)|stmt\.)|^pgxtx\.gate\.`)
 	// inTransaction matches the functions that run a handler's transaction or Transact.
-	inTransaction = regexp.MustCompile(`inbox\.Inbox\.claimAndCall|inScheduledTx|` +
-		`jobs\.\w+\.transact(WithFence)? |idempotency\.call\.transact|Store\.(Transact|WithKey)\b`)
+	inTransaction = regexp.MustCompile(`inbox\.engine\.claimAndCall|inScheduledTx|` +
+		`jobs\.\w+\.transact(WithFence)? |idempotency\.call\.transact|sqlstore\.Store\.Transact\b`)
 	// mayBeWatched matches the callers whose transactions differ on a watched pool.
-	mayBeWatched = regexp.MustCompile(`inbox\.Inbox\.|Store\.Transact\b`)
+	mayBeWatched = regexp.MustCompile(`inbox\.engine\.|Store\.Transact\b`)
 	// inspection matches the functions that examine a connection or a store at its first use.
-	inspection = regexp.MustCompile(`primary\.check|Server\.inspect|Sessions\.Open|checkTables`)
+	inspection = regexp.MustCompile(`primary\.check|Server\.inspect|Sessions\.Open|CheckTables`)
 	// byDriver matches the drivers' functions that send statements of their own.
 	byDriver = regexp.MustCompile(`\.(ResetSession|Ping)\b`)
 )
@@ -72,7 +72,7 @@ func (c *wireConn) nameOf(s sent) (call string, isHandlers bool) {
 		return "", false
 	}
 
-	// An adapter surrounds any caller's work with the same statements, so those fail for only one.
+	// A store surrounds any caller's work with the same statements, so those fail for only one.
 	isWork := query != nil && !strings.HasPrefix(statement, "Plan") ||
 		s.commits() || strings.HasPrefix(statement, "DELETE") ||
 		strings.Contains(from.functions, "replication.Barrier.")

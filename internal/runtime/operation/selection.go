@@ -148,7 +148,8 @@ func Find(
 func FindPage(
 	ctx context.Context, o *parts.Store, p eventstore.FindEventsParams,
 ) (eventstore.FindEventsResult, error) {
-	if p.State == eventstore.StateDead || p.State == eventstore.StateDelayed { // always ordered by time
+	// These two states are always ordered by time.
+	if p.State == eventstore.StateDead || p.State == eventstore.StateDelayed {
 		if p.After.At.Before(p.Filter.Since) {
 			p.After = eventstore.PageEnd{At: p.Filter.Since, Seq: math.MinInt64}
 		}

@@ -160,7 +160,8 @@ func (v *view) list(ctx context.Context, reports eventstore.ProcessStore, began 
 			continue
 		}
 		if other.age > Keep {
-			_ = reports.SaveProcess(ctx, eventstore.Process{ID: row.ID}) // the next read tries again
+			// If the deletion fails, the next read tries again.
+			_ = reports.SaveProcess(ctx, eventstore.Process{ID: row.ID})
 		} else if s, differs := v.compare(other.announcement); differs {
 			s.renewed, s.greeted = began.Add(-other.age), v.releases[row.ID].greeted
 			v.releases[row.ID] = s

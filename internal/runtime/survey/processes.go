@@ -60,9 +60,10 @@ type Subscription struct {
 	Paused    bool `json:"paused,omitzero"` // the process has stopped its subscriber
 	Pushed    bool `json:"pushed,omitzero"` // it has no broker, and ignores a pause
 	// CaughtUp is a limit on the age of the unacknowledged messages, or nil if none is known.
-	CaughtUp   *time.Duration `json:"caught_up,omitzero"`
-	Direct     bool           `json:"direct,omitzero"`     // no broker keeps messages for the consumer
-	Unmeasured bool           `json:"unmeasured,omitzero"` // the transport cannot measure lag
+	CaughtUp *time.Duration `json:"caught_up,omitzero"`
+	// Direct means that no broker keeps messages for the consumer.
+	Direct     bool `json:"direct,omitzero"`
+	Unmeasured bool `json:"unmeasured,omitzero"` // the transport cannot measure lag
 	// Partial reports that the lag may omit the messages that other replicas hold, as on RabbitMQ.
 	Partial bool `json:"partial,omitzero"`
 	// Approximate reports that the lag has to stay at zero for a while to set CaughtUp, as on SQS.

@@ -18,7 +18,8 @@ import (
 // Sequences reports the sequences that are behind their rows. The verification must then end,
 // because the store's own checks would refuse the database or repeat the finding.
 func (c Checker) Sequences(ctx context.Context) (areBehind bool) {
-	behind, _ := pgcatalog.Behind(ctx, c.Store.Postgres) // the check of the tables explains a failure
+	// The check of the tables explains a failure.
+	behind, _ := pgcatalog.Behind(ctx, c.Store.Postgres)
 	for _, s := range behind {
 		c.Report("sequences", s.Problem()+"; run sequences --write --reason TEXT")
 	}
@@ -36,7 +37,8 @@ const (
 func (c Checker) Order(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
-	sequences, _ := pgcatalog.Sequences(ctx, c.Store.Postgres) // the check of access reports a failure
+	// The check of access reports a failure.
+	sequences, _ := pgcatalog.Sequences(ctx, c.Store.Postgres)
 	for _, s := range sequences {
 		if !s.Readable {
 			continue

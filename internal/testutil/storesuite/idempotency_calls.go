@@ -55,7 +55,8 @@ func (s *keySuite[Tx]) testWait() {
 		_, err := s.do(store, s.request, nil)
 		s.is(err, nil)
 	})
-	_, err := parts.Of(s.store).Keys.ReadKey(s.Context(), []byte{1}) // the waiters hold no connections
+	// The waiters hold no connections.
+	_, err := parts.Of(s.store).Keys.ReadKey(s.Context(), []byte{1})
 	s.is(err, nil)
 	s.is(finish(errCardBusy), errCardBusy)
 	wait()

@@ -71,7 +71,7 @@ func allResults(t *testing.T) map[string]result {
 		"ErrNotStarted":     refusal(delivery.ErrNotStarted),
 	}
 	members.Cover(t, slices.Concat(
-		members.Source(t, "internal/runtime/store/consumerstore").Constants("Outcome"),
+		members.Source(t, "runtime/inbox").Constants("Outcome"),
 		declaredErrors(members.Source(t, "runtime/inbox")),
 		declaredErrors(members.Source(t, "internal/runtime/delivery")),
 	), results, nil)

@@ -45,7 +45,8 @@ func TestSettingsDoNotChangeEvents(t *testing.T) {
 			}
 			for _, key := range keys {
 				for _, reader := range []*world{w, w.with()} {
-					found, err := parts.Of(reader.store).FindEvents(t.Context(), eventstore.FindEventsParams{
+					store := parts.Of(reader.store)
+					found, err := store.FindEvents(t.Context(), eventstore.FindEventsParams{
 						State: eventstore.StatePending, Filter: storage.Filter{Key: key}, Limit: 10,
 					})
 					w.must(err)

@@ -40,11 +40,14 @@ type ReadHeldResult struct{ Messages []inboxstore.DeadMessage }
 
 // ChangeHeldParams are the parameters of Store.ChangeHeld.
 type ChangeHeldParams struct {
-	Add    []inboxstore.DeadMessage // stored as waiting, in order, unless they are in the dead inbox already
+	// Add is stored as waiting, in order, except for messages in the dead inbox already.
+	Add    []inboxstore.DeadMessage
 	Failed []inboxstore.DeadMessage // their Attempts and Error are saved, if they are still waiting
 	Delete []int64                  // by Number, unless they have been parked
-	Waited time.Duration            // how long the first of Add has waited already, which its DiedAt includes
-	Lock   int64                    // the Number of any stored message, which is locked; this needs no hold
+	// Waited is how long the first of Add has waited already, which its DiedAt includes.
+	Waited time.Duration
+	// Lock is the Number of any stored message, which is locked. This needs no hold.
+	Lock int64
 }
 
 // ChangeHeldResult is the result of Store.ChangeHeld.

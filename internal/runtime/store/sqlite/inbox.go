@@ -23,7 +23,8 @@ func (s *engine) ClaimEvent(
 	if n, err := db.ClaimEvent(ctx, q); err != nil || n == 1 {
 		return consumerstore.ClaimFresh, err
 	}
-	return consumerstore.ClaimDuplicate, s.CheckTables(ctx, db) // unsuitable tables also yield no row
+	// Unsuitable tables also yield no row.
+	return consumerstore.ClaimDuplicate, s.CheckTables(ctx, db)
 }
 
 func (s *engine) ClaimUnheld(

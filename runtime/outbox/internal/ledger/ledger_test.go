@@ -253,7 +253,8 @@ func TestOneBusyShardAmongManyIsReadInBatchesThatFitItsBytes(t *testing.T) {
 			Payload: make([]byte, payload),
 		}
 	}
-	l.Accept(p, eventstore.ReadResult{Items: rows}, nil) // shard 0 has more, and nobody else has any
+	// Shard 0 has more, and nobody else has any.
+	l.Accept(p, eventstore.ReadResult{Items: rows}, nil)
 	l.mu.Lock()
 	for _, e := range l.shards[0].flight {
 		l.forget(e)

@@ -73,7 +73,8 @@ func TestRoleOfAPublicAPIKeepsOnlyTheRightsToEnqueue(t *testing.T) {
 		exec(t, db, "CREATE TABLE own ();"+fixtures.Schema("postgresql/databasesql"))
 		store := pgsql.NewStore(db)
 		must(t, join(t, store))
-		_, err := parts.Of(store).Maintain(t.Context(), eventstore.MaintainParams{}) // creates partitions
+		// Maintain creates the partitions.
+		_, err := parts.Of(store).Maintain(t.Context(), eventstore.MaintainParams{})
 		must(t, err)
 
 		var left string
