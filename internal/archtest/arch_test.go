@@ -12,11 +12,14 @@ import (
 
 const root = "github.com/outboxgen/outboxgen"
 
-// contracts is the directory of the packages that say what a store does.
-const contracts = root + "/internal/runtime/store"
+const (
+	public  = root + "/runtime"
+	private = root + "/internal/runtime"
+	store   = private + "/store"
 
-// metric is the package through which the runtime reports its metrics.
-const metric = root + "/internal/runtime/metric"
+	uuid = "github.com/google/uuid"
+	pgx  = "github.com/jackc/pgx/v5"
+)
 
 // allowed is all that the root module may require, since every user of the runtime gets these
 // requirements, too.
@@ -52,69 +55,60 @@ var allowed = map[string]bool{
 }
 
 // imports says what the packages in and below a directory of the root module may import, apart from
-// the standard library and each other. Tests may import anything.
+// the standard library. The first rule that covers a package applies. A permitted path includes the
+// packages below it, unless it ends with $. Tests may import anything.
 var imports = []struct {
 	below string
 	may   []string
 }{
-	{"runtime/payload", []string{"github.com/google/uuid"}},
+	{"runtime/payload", []string{uuid}},
 	{"runtime/metrics", nil},
-	{"runtime/tracing", []string{"github.com/google/uuid"}},
-	{"runtime/health", []string{contracts, root + "/internal/runtime/handlertx",
-		root + "/internal/runtime/waits"}},
-	{"internal/runtime/enclosing", []string{"github.com/google/uuid"}},
+	{"runtime/tracing", []string{uuid}},
+	{"runtime/health", []string{store + "/eventstore", public + "/outbox/storage",
+		private + "/handlertx", private + "/waits"}},
+	{"runtime/outbox/storage", []string{uuid}},
+	{"runtime/outbox/internal/ledger", []string{store + "/eventstore", private + "/waits",
+		private + "/relayed", private + "/sizing"}},
+	{"runtime/outbox", []string{uuid, private, public + "/payload", public + "/metrics",
+		public + "/outbox", public + "/tracing"}},
+	{"runtime/inbox", []string{uuid, private, public + "/payload", public + "/metrics",
+		public + "/outbox", public + "/tracing", public + "/inbox"}},
+	{"runtime/cloudevents", []string{uuid, store + "/eventstore", public + "/outbox",
+		private + "/external"}},
+	{"runtime/subscribe", []string{uuid, private, public + "/cloudevents", public + "/metrics",
+		public + "/inbox", public + "/outbox", public + "/payload"}},
+	{"runtime/jobs", []string{uuid, public, private, root + "/internal/cron"}},
+	{"runtime/service/servicetest", []string{public, private, root + "/internal/cron"}},
+	{"runtime/store/pgstore", []string{pgx, public, store}},
+	{"runtime/store", []string{public, store}},
+	{"runtime/stores/postgres", []string{pgx, public, private}},
+	{"runtime/login/pglogin", []string{pgx, public, private}},
+	{"runtime/idempotency/internal/rpc", []string{uuid, public, private,
+		"google.golang.org/protobuf"}},
+	{"runtime/outboxtest/conformance", []string{uuid, public, private,
+		root + "/internal/testutil/eventually", root + "/internal/testutil/tier"}},
+	{"runtime/outboxtest", []string{uuid, public, private, "github.com/rogpeppe/go-internal/diff"}},
+	{"runtime", []string{uuid, public, private}},
+
+	// These need no driver, so that code which serves every engine may import them.
+	{"internal/runtime/store/postgres/pgcatalog", []string{private}},
+	{"internal/runtime/store/postgres/pgsession", []string{private}},
+	{"internal/runtime/store/postgres/replication", nil},
+	{"internal/runtime/store/postgres/xid", []string{store + "/eventstore"}},
+
+	{"internal/runtime/store/postgres/pgxtx", []string{uuid, pgx, public, private}},
+	{"internal/runtime/store/postgres/pgsql", []string{uuid, pgx + "/pgconn", public, private}},
+	{"internal/runtime/store/postgres/pgxwait", []string{pgx}},
+	{"internal/runtime/store/postgres", []string{pgx, public, private}},
+	{"internal/runtime/store/tables", nil}, // the generator imports it too
+	{"internal/runtime/enclosing", []string{uuid}},
 	{"internal/runtime/waits", nil},
 	{"internal/runtime/sizing", nil},
-	{"runtime/outbox/internal/ledger", []string{contracts, root + "/internal/runtime/waits",
-		root + "/internal/runtime/relayed", root + "/internal/runtime/sizing"}},
-	{"runtime/outbox", []string{"github.com/google/uuid", contracts, root + "/runtime/payload",
-		root + "/runtime/metrics", root + "/runtime/outbox/", root + "/internal/runtime",
-		metric, root + "/runtime/tracing"}},
-	{"runtime/inbox", []string{"github.com/google/uuid", contracts, root + "/runtime/payload",
-		root + "/runtime/metrics", root + "/runtime/outbox", root + "/internal/runtime",
-		metric, root + "/runtime/tracing", root + "/runtime/inbox/internal"}},
-	{"runtime/cloudevents", []string{"github.com/google/uuid", contracts, root + "/runtime/outbox",
-		root + "/internal/runtime/external"}},
-	{"runtime/subscribe", []string{"github.com/google/uuid", contracts, root + "/internal/runtime",
-		root + "/runtime/cloudevents", root + "/runtime/metrics", root + "/runtime/inbox",
-		root + "/runtime/outbox", root + "/runtime/payload", metric}},
-	{"runtime/jobs", []string{"github.com/google/uuid", root + "/runtime/", contracts, metric,
-		root + "/internal/cron"}},
-	{"runtime/service/servicetest", []string{root + "/runtime/", contracts,
-		root + "/internal/cron"}},
-	{"internal/runtime/store/postgres/pgxtx",
-		[]string{"github.com/google/uuid", "github.com/jackc/pgx/v5",
-			root + "/runtime/", contracts}},
-	{"internal/runtime/store/postgres/pgsql", []string{"github.com/google/uuid",
-		"github.com/jackc/pgx/v5/pgconn",
-		root + "/runtime/", contracts}},
-	{"internal/runtime/store/postgres/pgxwait", []string{"github.com/jackc/pgx/v5"}},
-	{"internal/runtime/store/postgres", []string{"github.com/jackc/pgx/v5",
-		root + "/runtime/", contracts,
-		root + "/internal/runtime/store/tables"}},
-	{"internal/runtime/store", []string{"github.com/google/uuid", root + "/runtime/", contracts,
-		root + "/internal/runtime/store/tables"}},
-	{"internal/runtime/store",
-		[]string{"github.com/google/uuid", contracts, root + "/runtime/outbox"}},
-	{"runtime/store", []string{"github.com/jackc/pgx/v5", root + "/runtime/", contracts,
-		root + "/internal/runtime/store/tables"}},
-	{"internal/runtime/store/tables/postgres",
-		[]string{"github.com/jackc/pgx/v5", root + "/internal/runtime/store/tables"}},
-	{"internal/runtime/store/tables", []string{root + "/internal/runtime/store/tables"}},
-	{"runtime/stores/postgres", []string{"github.com/jackc/pgx/v5", root + "/runtime/", contracts}},
-	{"runtime/login/pglogin", []string{"github.com/jackc/pgx/v5", root + "/runtime/", contracts}},
-	{"runtime/idempotency/internal/rpc", []string{"github.com/google/uuid",
-		root + "/runtime/", contracts,
-		"google.golang.org/protobuf"}},
+	{"internal/runtime/metric", []string{public + "/metrics"}},
+	{"internal/runtime", []string{uuid, public, private}},
+	{"internal/wired", []string{public + "/outbox"}},
 	{"internal/cron", []string{"github.com/adhocore/gronx"}},
-	{"runtime/outboxtest/conformance", []string{"github.com/google/uuid", root + "/runtime/",
-		contracts,
-		root + "/internal/testutil/eventually", root + "/internal/testutil/tier"}},
-	{"runtime/outboxtest", []string{"github.com/google/uuid", root + "/runtime/", contracts,
-		"github.com/rogpeppe/go-internal/diff"}},
-	{"runtime/", []string{"github.com/google/uuid", root + "/runtime/", contracts, metric}},
-	{"internal/runtime/metric", []string{root + "/runtime/metrics"}},
-	{"internal/wired", []string{root + "/runtime/"}},
+
 	{"templates", nil},
 	{"gen/escape", nil},
 	{"gen/scalar", nil},
@@ -127,27 +121,24 @@ var imports = []struct {
 	{"gen/golang", []string{"github.com/dave/jennifer/jen", root + "/gen/",
 		root + "/internal/shape"}},
 	// Only this package reads the templates, so that their line endings never reach the output.
-	{"gen/internal/embedded", []string{root + "/templates"}},
+	{"gen/internal/embedded", []string{root + "/templates", store + "$"}},
 	{"gen/internal/payloadschema", []string{root + "/gen/catalogue", root + "/gen/scalar"}},
 	{"gen/importer", []string{root + "/gen/", root + "/internal/", "gopkg.in/yaml.v3",
 		"github.com/santhosh-tekuri/jsonschema/v6", "golang.org/x/text/unicode/norm"}},
 	{"gen/layout", []string{root + "/gen", "gopkg.in/yaml.v3"}},
 	{"gen", []string{root + "/gen", root + "/internal/cron", root + "/internal/shape",
-		root + "/internal/runtime/store/tables",
-		root + "/internal/protoscan", "golang.org/x/mod/module", "golang.org/x/mod/semver"}},
+		store + "/tables", root + "/internal/protoscan",
+		"golang.org/x/mod/module", "golang.org/x/mod/semver"}},
 	{"cmd", []string{root + "/gen", "github.com/spf13/cobra", "github.com/spf13/pflag"}},
 	// The generator and the runtime share these packages, so they import neither.
 	{"internal/shape", nil},
 	{"internal/protoscan", []string{root + "/internal/googletype",
 		"github.com/bufbuild/protocompile", "google.golang.org/protobuf"}},
-	{"internal/testutil/storesuite", []string{"github.com/google/uuid", root + "/runtime/",
-		contracts, metric,
-		root + "/internal/testutil/"}},
-	{"internal/testutil/servicetest", []string{root + "/runtime/", contracts,
-		root + "/internal/testutil/"}},
+	{"internal/testutil/storesuite", []string{uuid, public, private, root + "/internal/testutil/"}},
+	{"internal/testutil/storetest", []string{public, store}},
+	{"internal/testutil/servicetest", []string{public, store, root + "/internal/testutil/"}},
 	{"internal/testutil/refdoc", []string{root + "/internal/testutil/members"}},
-	{"internal/testutil/storequeries",
-		[]string{root + "/gen/", root + "/internal/runtime/store/tables"}},
+	{"internal/testutil/storequeries", []string{root + "/gen/", store}},
 	{"internal/testutil/corpus", []string{"github.com/rogpeppe/go-internal/txtar"}}, // for tests
 }
 
@@ -212,15 +203,20 @@ func TestImportsRunOneWay(t *testing.T) {
 
 func mayImport(pkg, imported string) bool {
 	for _, rule := range imports {
-		if pkg != rule.below && !strings.HasPrefix(pkg, strings.TrimSuffix(rule.below, "/")+"/") {
+		if !isWithin(pkg, rule.below) {
 			continue
 		}
 		for _, may := range rule.may {
-			if imported == may || strings.HasPrefix(imported, strings.TrimSuffix(may, "/")+"/") {
+			if imported+"$" == may || isWithin(imported, may) {
 				return true
 			}
 		}
 		return false
 	}
 	return false
+}
+
+// isWithin reports whether a package is in a directory or below it.
+func isWithin(pkg, dir string) bool {
+	return strings.HasPrefix(pkg+"/", strings.TrimSuffix(dir, "/")+"/")
 }

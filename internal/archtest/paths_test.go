@@ -25,7 +25,7 @@ func TestThePathsInPackageCommentsNameExistingCode(t *testing.T) {
 	t.Parallel()
 	for _, part := range []struct{ trees, docs []string }{
 		{[]string{"gen", "cmd"}, []string{"gen"}},
-		{[]string{"runtime"},
+		{[]string{"runtime", "internal/runtime"},
 			[]string{"runtime/outbox", "runtime/inbox", "runtime/subscribe", "runtime/jobs"}},
 	} {
 		declared := declaredNames(t, part.trees)
@@ -56,8 +56,8 @@ func declaredNames(t *testing.T, trees []string) map[string]bool {
 	declared := map[string]bool{}
 	for _, name := range goFiles(t) {
 		isTest := strings.HasSuffix(name, "_test.go") || strings.Contains(name, "/testdata/")
-		tree, _, _ := strings.Cut(name, "/")
-		if isTest || !slices.Contains(trees, tree) {
+		inTrees := slices.ContainsFunc(trees, func(dir string) bool { return isWithin(name, dir) })
+		if isTest || !inTrees {
 			continue
 		}
 

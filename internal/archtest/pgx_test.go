@@ -1,8 +1,6 @@
 package archtest
 
 import (
-	"os"
-	"path/filepath"
 	"regexp"
 	"testing"
 )
@@ -10,17 +8,8 @@ import (
 // Users build with the latest pgx, which adds methods to its interfaces in minor releases.
 func TestStoreTypesEmbedThePgxInterfacesThatTheyImplement(t *testing.T) {
 	t.Parallel()
-	var source []byte
-	for _, pattern := range []string{"*.go.tmpl", "*/*.go.tmpl", "../../runtime/*/store/p*/*.go"} {
-		files, _ := filepath.Glob("../../templates/postgresql/" + pattern)
-		for _, file := range files {
-			data, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			source = append(source, data...)
-		}
-	}
+	source := []byte(readFiles(t, `^templates/postgresql/.*\.go\.tmpl$`) +
+		readFiles(t, `^internal/runtime/store/postgres/.*\.go$`))
 	for embedded, method := range map[string]string{
 		"pgx.BatchResults": "QueryRow", "pgx.Rows": "Next",
 	} {

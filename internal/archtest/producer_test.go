@@ -25,12 +25,23 @@ events:
 relay: {retention: 72h}
 `
 
-func TestProducerImportsNoEngine(t *testing.T) {
+// A producer's generated code describes its empty set of handlers with package binding, whose
+// fields name the inbox. That is the only way in which it may depend on an engine.
+func TestProducerImportsNoEngineExceptThroughBinding(t *testing.T) {
+	for _, name := range runtimeDependenciesOf(t, public+"/binding") {
+		layer, entry := layerOf(t, name)
+		if layer >= engineLayer && entry != public+"/binding" && entry != public+"/inbox" {
+			t.Errorf("binding imports %s, and so does a service that only enqueues", name)
+		}
+	}
+
 	for _, database := range []string{
 		"postgresql", "postgresql, driver: database/sql", "mysql", "sqlite",
 	} {
 		catalogue := producerCatalogue + "database: {engine: " + database + "}"
-		for _, name := range runtimeDependenciesOf(t, catalogue) {
+		imported := slices.DeleteFunc(runtimeImportsOf(t, catalogue),
+			func(name string) bool { return name == public+"/binding" })
+		for _, name := range runtimeDependenciesOf(t, imported...) {
 			if layer, _ := layerOf(t, name); layer >= engineLayer {
 				t.Errorf("%s: a service that only enqueues imports %s", database, name)
 			}
@@ -40,9 +51,9 @@ func TestProducerImportsNoEngine(t *testing.T) {
 
 var runtimeImport = regexp.MustCompile(`"(` + root + `/runtime/[\w/]+)"`)
 
-// runtimeDependenciesOf generates a catalogue, and returns the packages of the runtime on which the
-// generated code depends.
-func runtimeDependenciesOf(t *testing.T, catalogue string) []string {
+// runtimeImportsOf generates a catalogue, and returns the packages of the runtime that the
+// generated code imports.
+func runtimeImportsOf(t *testing.T, catalogue string) []string {
 	t.Helper()
 	result, err := gen.Generate(t.Context(), gen.Input{
 		File: "outbox.yaml", Data: []byte(catalogue), Dir: fstest.MapFS{},
@@ -59,7 +70,12 @@ func runtimeDependenciesOf(t *testing.T, catalogue string) []string {
 	if len(imported) == 0 {
 		t.Fatal("the generated code imports no package of the runtime")
 	}
+	return imported
+}
 
-	dependencies := goTool(t, append([]string{"list", "-deps"}, imported...)...)
+// runtimeDependenciesOf returns some packages, and those of the runtime on which they depend.
+func runtimeDependenciesOf(t *testing.T, packages ...string) []string {
+	t.Helper()
+	dependencies := goTool(t, append([]string{"list", "-deps"}, packages...)...)
 	return slices.DeleteFunc(dependencies, outsideRuntime)
 }
