@@ -172,6 +172,9 @@ func _(inbox.Policy)                {}
 func _()                            { _ = inbox.Snooze }
 func _()                            { _ = inbox.Timeout }
 
+func _(v inbox.Config)  { _ = v.ExtraTopics }
+func _(v inbox.Handler) { _ = v.Handle }
+
 func _(v inboxstore.Config)  { _ = v.ExtraTopics }
 func _(v inboxstore.Handler) { _ = v.Handle }
 
