@@ -17,6 +17,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -71,7 +72,7 @@ func (s *Service) ExpectRereadToBeParked() {
 	}
 	p.fixed.Store(true)
 	_, stop := p.run()
-	want, operator := p.publish("k", 1), p.db.Store.(consumerstore.Operator)
+	want, operator := p.publish("k", 1), parts.Of(p.db.Store).Inbox
 	p.expectApplied(want)
 	stop()
 	eventually.True(p, "the event is forgotten", func() bool {
