@@ -106,7 +106,6 @@ var imports = []struct {
 	{"internal/runtime/sizing", nil},
 	{"internal/runtime/metric", []string{public + "/metrics"}},
 	{"internal/runtime", []string{uuid, public, private}},
-	{"internal/wired", []string{public + "/outbox"}},
 	{"internal/cron", []string{"github.com/adhocore/gronx"}},
 
 	{"templates", nil},

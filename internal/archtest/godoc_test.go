@@ -13,11 +13,6 @@ import (
 	"testing"
 )
 
-// hidden lists the members that go doc need not show, with the reasons.
-var hidden = map[string]string{
-	"outboxwebhook.Transport.Direct": "an empty marker of package broker, of no use to a program",
-}
-
 // A user must find each field and method with go doc: under its type, or under an exported type of
 // a public package that the type embeds or is an alias of.
 func TestGoDocShowsEveryFieldAndMethod(t *testing.T) {
@@ -41,10 +36,8 @@ func TestGoDocShowsEveryFieldAndMethod(t *testing.T) {
 			for _, member := range membersOf(object.Type()) {
 				checked++
 				name := pkg.Name() + "." + object.Name() + "." + member.Name()
-				got, want := isShown(shown, object.Type(), member.Name()), hidden[name] == ""
-				if got != want {
-					t.Errorf("go doc shows %s, which %s declares: got %t, want %t",
-						name, member.Pkg().Path(), got, want)
+				if !isShown(shown, object.Type(), member.Name()) {
+					t.Errorf("go doc does not show %s, which %s declares", name, member.Pkg().Path())
 				}
 			}
 		}

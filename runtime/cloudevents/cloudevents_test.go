@@ -32,7 +32,9 @@ func order() *outbox.Message {
 		ID:   uuid.MustParse("0198c0de-1111-7abc-8def-0123456789ab"),
 		Type: "order.placed", Version: 1, Source: "shop/orders", Topic: "orders.placed",
 		Key: `a b"%ü`, Payload: []byte(`{"id": 7}`), ContentType: "application/json",
-		Headers:     map[string]string{eventstore.HeaderTraceparent: traceparent, "tenant": "größe"},
+		Headers: map[string]string{
+			eventstore.HeaderTraceparent: traceparent, "tenant": "größe",
+		},
 		CausationID: uuid.MustParse("0198c0de-2222-7abc-8def-0123456789ab"),
 		CreatedAt:   time.Date(2026, 11, 30, 12, 0, 0, 5000, time.FixedZone("", 3600)),
 	}

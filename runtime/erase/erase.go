@@ -75,8 +75,8 @@ type Report struct {
 	// PublishedMentions counts the published events that contain the id, but have no personal data.
 	// They are kept until they expire, and do not prevent a final erasure.
 	PublishedMentions int `json:"published_mentions,omitempty"`
-	// Behind gives the Name of each consumer that may still get the person's data, and the Reason.
-	Behind []erasestore.Consumer `json:"consumers_behind,omitempty"`
+	// Behind lists the consumers that may still get the person's data.
+	Behind []Consumer `json:"consumers_behind,omitempty"`
 	// Unsettled reports that the last pass still found new data, so something is writing it.
 	Unsettled bool `json:"unsettled,omitempty"`
 	// SearchTerms counts the entries of the audit log whose search terms were masked. Only older

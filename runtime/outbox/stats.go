@@ -2,8 +2,7 @@ package outbox
 
 import (
 	"sync/atomic"
-
-	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"time"
 )
 
 // Stats holds a relay's current state and its counters since NewRelay.
@@ -23,7 +22,7 @@ type Stats struct {
 	Open bool
 
 	// Backlog covers the whole outbox, across all relays. Run updates it every ten seconds.
-	Backlog eventstore.Backlog
+	Backlog Backlog
 	// Topics lists, by name, the topics that are unreachable or have pending events or dead
 	// letters. Run updates the counts every ten seconds, if the generated store supports them.
 	Topics []TopicStats
@@ -32,4 +31,17 @@ type Stats struct {
 type counters struct {
 	published, retried, dead, lostSettles, leasesLost atomic.Int64
 	listening                                         atomic.Bool
+}
+
+// Backlog describes the unpublished events of an outbox, across all relays.
+type Backlog struct {
+	// Pending is the number of committed, unpublished events, including those awaiting a retry, up
+	// to 100,000.
+	Pending int
+	// Oldest is the age of the oldest event counted in Pending, or 0 if there are none.
+	Oldest time.Duration
+	// DeadLetters is the number of dead letters, up to 100,000.
+	DeadLetters int
+	// Delayed is the number of events that are not yet due, up to 100,000.
+	Delayed int
 }

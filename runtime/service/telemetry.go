@@ -10,6 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 )
@@ -48,13 +49,14 @@ func (s *Service) startTelemetry(ctx context.Context) (_ context.Context, flush 
 	if s.observer = s.exporter; s.exporter != nil {
 		s.zeroCounters(s.exporter)
 	}
-	store, ok := s.config.RelayStore.(eventstore.ProcessStore)
-	if s.stores != nil {
-		store, ok = s.stores, true
+
+	var reports eventstore.ProcessStore = s.stores
+	if s.stores == nil {
+		reports = parts.Of(s.config.RelayStore).Processes // which is nil for a store in memory
 	}
 	e := env.From(ctx)
-	if ok {
-		s.reporter = survey.NewReporter(store, s.config.Roles)
+	if reports != nil {
+		s.reporter = survey.NewReporter(reports, s.config.Roles)
 		s.reporter.Attempts = &s.attempts
 		if s.stores != nil {
 			s.reporter.Stores = s.stores.Describe

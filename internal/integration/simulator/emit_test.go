@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/uuid"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -89,10 +90,10 @@ func (w *world) emit(ctx context.Context, s store, tx dbTx, n int) error {
 	if err == nil {
 		err = s.enqueue(ctx, tx, []thing{{isEcho: true, version: 1, N: int64(n)}})
 	}
-	if withJobs, ok := s.(jobs.Store); ok && err == nil {
+	if parts.Of(s).Jobs != nil && err == nil {
 		var id outbox.ID
 		w.locked(func() { id = w.invocations[n].job })
-		_, err = jobs.Enqueue(ctx, withJobs, tx.unwrap(), task{Kind: "plain", N: int64(n)},
+		_, err = jobs.Enqueue(ctx, s, tx.unwrap(), task{Kind: "plain", N: int64(n)},
 			jobs.WithID(id), jobs.After(2*longestRun))
 	}
 	return err
@@ -185,8 +186,8 @@ func (w *world) checkEmitted() {
 	defer w.mu.Unlock()
 	w.observeAll()
 	for _, i := range w.invocations {
-		s, hasJobs := i.lane.store.(jobs.Store)
-		if !hasJobs {
+		s := i.lane.store
+		if parts.Of(s).Jobs == nil {
 			return
 		}
 		_, err := jobs.Find(w.t.Context(), s, i.job)

@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/outboxgen/outboxgen/internal/wired"
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
+
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
@@ -27,11 +28,11 @@ func (t refusingTransport) Publisher(
 	if err != nil {
 		return nil, err
 	}
-	return refusingPublisher{p.(wired.ClosingPublisher), t.w}, nil
+	return refusingPublisher{p.(transporttest.ClosingPublisher), t.w}, nil
 }
 
 type refusingPublisher struct {
-	wired.ClosingPublisher
+	transporttest.ClosingPublisher
 	w *world
 }
 

@@ -13,9 +13,10 @@ func (Direct) isBrokerless() {}
 type Receiving interface{ isReceiving() }
 
 // Receiver implements Receiving and Brokerless. Transports embed it under an unexported alias.
-type Receiver struct{ Direct }
+type Receiver struct{}
 
-func (Receiver) isReceiving() {}
+func (Receiver) isBrokerless() {}
+func (Receiver) isReceiving()  {}
 
 // Routing is a transport that passes each topic to another.
 type Routing interface{ TransportOf(topic string) any }

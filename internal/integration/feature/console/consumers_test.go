@@ -3,12 +3,12 @@
 package console_test
 
 import (
-	"context"
 	"errors"
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 )
 
@@ -45,11 +45,7 @@ func TestCommandsDeleteTheHoldThatTheyEmpty(t *testing.T) {
 	eachEngine(t, "payments", func(w *world) {
 		const write = " --write --reason test"
 		holds := func() int {
-			r, err := w.Store.(interface {
-				ListHolds(context.Context,
-					consumerstore.ListHoldsParams) (consumerstore.ListHoldsResult,
-					error)
-			}).ListHolds(
+			r, err := parts.Of(w.Store).Inbox.ListHolds(
 				w.Context(), consumerstore.ListHoldsParams{Consumer: "shipping", Limit: 10})
 			w.must(err)
 			return len(r.Holds)

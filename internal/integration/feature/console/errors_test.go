@@ -142,7 +142,7 @@ func (w *world) failEverywhere(seen *telemetry, duplicate error) {
 
 	args := events.ReceiptSendV2{ChargeID: uuid.Max, Email: email}
 	w.enqueueJob(args)
-	runner, err := jobs.NewRunner(w.Store.(jobs.Store), jobs.Config{Logger: logger, Observer: seen},
+	runner, err := jobs.NewRunner(w.Store, jobs.Config{Logger: logger, Observer: seen},
 		queueOf(args, outbox.Permanent(duplicate)))
 	w.must(err)
 	_, err = runner.RunOnce(w.Context())
@@ -205,7 +205,7 @@ func TestErrorsAndSearchTermsOfOlderReleasesAreMasked(t *testing.T) {
 	parked, dead := w.park(), w.kill(sample.Placed, 1)[0]
 	args := events.ReceiptSendV2{ChargeID: uuid.Max, Email: email}
 	job := w.enqueueJob(args)
-	jobstest.Drain(t, w.Store.(jobs.Store), queueOf(args, errRefused))
+	jobstest.Drain(t, w.Store, queueOf(args, errRefused))
 	db, _ := w.database()
 	for _, table := range []string{"inbox_dead", "outbox_dead", "job"} {
 		_, err := db.ExecContext(t.Context(), "UPDATE "+table+" SET last_error = 'old "+email+"'")
@@ -274,7 +274,7 @@ func (welcome) OutboxJob() jobs.Spec {
 
 func TestJobKeptForItsUniqueWindowDropsPersonalArguments(t *testing.T) {
 	eachEngine(t, "payments", func(w *world) {
-		store := w.Store.(jobs.Store)
+		store := w.Store
 		retained := events.ReceiptSendV2{ChargeID: uuid.Max, Email: email}
 		for args, want := range map[jobs.Args]bool{welcome{email}: false, retained: true} {
 			ref, err := w.EnqueueJob(w.Context(), args)

@@ -177,7 +177,7 @@ func (p *population) readFromStore(list string, f storeFilter) (ids []string, co
 	case "parked":
 		return p.readMessages(f, inboxstore.StateDead)
 	case "jobs":
-		for j, err := range jobs.OperatorOf(p.Store.(jobs.Store)).List(p.Context(), f.jobs) {
+		for j, err := range jobs.OperatorOf(p.Store).List(p.Context(), f.jobs) {
 			p.must(err)
 			ids = append(ids, j.ID.String())
 		}
@@ -204,7 +204,7 @@ func (p *population) readFromStore(list string, f storeFilter) (ids []string, co
 }
 
 func (p *population) readMessages(f storeFilter, s inboxstore.State) (ids []string, counted int) {
-	store := p.Store.(consumerstore.Operator)
+	store := parts.Of(p.Store).Inbox
 	filter := inboxstore.Filter{Filter: f.events, Consumer: f.consumer, State: s}
 	found, err := store.ListDeadMessages(p.Context(),
 		inboxstore.ListDeadMessagesParams{Filter: filter, Limit: 100})

@@ -16,6 +16,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
@@ -95,7 +96,7 @@ func TestStalledWorkIsListedWithItsReason(t *testing.T) {
 		w.post("reveal", "reason=x&back=failures").has("bounced").lacks(markup)
 		w.get("confirm?do=jobs+run-now&state=retrying").submit().has("2 of 2")
 
-		store := w.Store.(eventstore.ProcessStore)
+		store := parts.Of(w.Store).Processes
 		reports, err := store.ListProcesses(w.Context())
 		w.must(cmp.Or(err, store.SaveProcess(w.Context(), eventstore.Process{ID: reports[0].ID})))
 		w.get("?all=1").lacks("Processes")

@@ -108,7 +108,7 @@ func checkJobRetentions(p *population) {
 		for _, cancelled := range limits {
 			queue.DeadRetention = time.Duration(dead) * time.Hour
 			queue.CancelledRetention = time.Duration(cancelled) * time.Hour
-			runner, err := jobs.NewRunner(p.Store.(jobs.Store), config, queue)
+			runner, err := jobs.NewRunner(p.Store, config, queue)
 			p.must(err)
 			_, err = runner.RunOnce(p.Context())
 			p.must(err)

@@ -113,7 +113,7 @@ func TestListOfJobsContinuesBetweenTheTableAndItsIndex(t *testing.T) {
 		w.addDoneJobs()
 		w.execute("UPDATE job SET state = 'ready' WHERE seq <= 1500 OR seq % 2 = 0 AND seq > 2600")
 		list := func(f jobs.Filter) (seqs []int64) {
-			for j, err := range jobs.OperatorOf(w.Store.(jobs.Store)).List(w.Context(), f) {
+			for j, err := range jobs.OperatorOf(w.Store).List(w.Context(), f) {
 				if w.must(err); j.State == jobs.StateReady {
 					seqs = append(seqs, j.Seq)
 				}

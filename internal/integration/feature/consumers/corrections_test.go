@@ -140,9 +140,7 @@ func (c *correcting[Tx]) endDelays() {
 		eventstore.FindEventsParams{State: eventstore.StateDelayed, Limit: 10})
 	must(c.T, err)
 	for _, e := range r.Events {
-		must(c.T, c.outbox.(interface {
-			EndDelay(context.Context, eventstore.EventStatus) error
-		}).EndDelay(c.Context(), e))
+		must(c.T, parts.Of(c.outbox).Delays.EndDelay(c.Context(), e))
 	}
 	_, err = parts.Of(c.outbox).EnqueueDue(c.Context(), eventstore.EnqueueDueParams{Limit: 10})
 	must(c.T, err)

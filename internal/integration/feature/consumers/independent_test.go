@@ -26,11 +26,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
-type relayStore interface {
-	service.Store
-	CopyEvent(context.Context, *eventstore.Item, []storage.Row) error
-}
-
 // forgetful records no results, like a relay that is killed after publishing.
 type forgetful struct{ *storetest.Store }
 
@@ -47,7 +42,7 @@ func (forgetful) Settle(
 // modules is a service with the in-process consumers mail and stock.
 type modules[Tx any] struct {
 	*suite[Tx]
-	outbox   relayStore
+	outbox   service.Store
 	broken   sync.Map // by consumer
 	rows     sync.Map // as enqueued, by event id
 	calls    atomic.Int64
@@ -58,7 +53,7 @@ type modules[Tx any] struct {
 }
 
 func (s *suite[Tx]) modules() *modules[Tx] {
-	m := &modules[Tx]{suite: s, outbox: s.store.(relayStore), attempts: outbox.Unlimited}
+	m := &modules[Tx]{suite: s, outbox: s.store.(service.Store), attempts: outbox.Unlimited}
 	for _, name := range []string{"mail", "stock"} {
 		route := func(ctx context.Context, tx Tx, got *outbox.Message) error {
 			defer m.calls.Add(1)

@@ -18,9 +18,11 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/idempotency/idempotencytest"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func (sqliteAPI) LineLabel(
@@ -129,7 +131,7 @@ func TestVerifyChecksKeyTable(t *testing.T) {
 			{"DELETE FROM outbox_schema WHERE feature = 'idempotency'", "a migration is missing"},
 		} {
 			execute(t, db, step[0])
-			got := fmt.Sprint(s.store.(eventstore.Operator).
+			got := fmt.Sprint(parts.Of(s.store.(storage.Store)).
 				Inspect(t.Context(), eventstore.InspectParams{Diagnose: true}))
 			equal(t, step[1]+" in "+got, strings.Contains(got, step[1]), true)
 		}

@@ -19,7 +19,7 @@ import (
 	pgsql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
@@ -232,7 +232,7 @@ func (l *ledger) replay() {
 	ctx := l.Context()
 	_, err := jobs.OperatorOf(l.jobs).Replay(ctx, failures[worker]...)
 	l.checkStep("the replay of jobs", err)
-	_, err = l.jobs.(eventstore.Operator).ReplayDeadLetters(ctx,
+	_, err = parts.Of(l.jobs).ReplayDeadLetters(ctx,
 		storage.ReplayDeadLettersParams{IDs: failures[publisher]})
 	l.checkStep("the replay of events", err)
 	for n, name := range consumerNames {

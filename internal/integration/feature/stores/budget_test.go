@@ -22,7 +22,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 	outboxpostgres "github.com/outboxgen/outboxgen/runtime/stores/postgres"
@@ -188,7 +187,7 @@ func TestOverflowConnectionDoesNotWaitForTheBudget(t *testing.T) {
 		h := w.startHog(w.database(), 8)
 		var store jobstore.DB
 		h.in("a", func(_ context.Context, s service.Store) error {
-			store = parts.Of(s.(jobs.Store)).Jobs
+			store = parts.Of(s).Jobs
 			return nil
 		})
 		for h.take() {

@@ -12,7 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -65,7 +65,7 @@ func TestFailingMessagesWaitInTheirOwnStore(t *testing.T) {
 		}
 		eventually.True(w, "b's events", func() bool { return w.count("b event", key) == 2 })
 		eventually.True(w, "two waiting messages", func() bool {
-			found, err := a.(consumerstore.Operator).ListDeadMessages(w.Context(),
+			found, err := parts.Of(a).Inbox.ListDeadMessages(w.Context(),
 				inboxstore.ListDeadMessagesParams{
 					Filter: inboxstore.Filter{State: inboxstore.StateAny},
 					Limit:  9})

@@ -14,6 +14,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -60,7 +61,7 @@ func withList(all ...stores.Location) func(*service.Config) {
 
 // announcements counts the sets of consumers that a store records.
 func (w *world) announcements(store service.Store) int {
-	rows, err := store.(eventstore.ProcessStore).ListProcesses(w.Context())
+	rows, err := parts.Of(store).Processes.ListProcesses(w.Context())
 	w.must(err)
 	return len(slices.DeleteFunc(rows,
 		func(p eventstore.Process) bool { return !strings.HasPrefix(p.Report, `{"roster"`) }))

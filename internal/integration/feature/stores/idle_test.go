@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/service"
@@ -55,10 +56,9 @@ func TestPeekReportsEachKindOfWork(t *testing.T) {
 	onEach(t, func(w *world) {
 		l, ctx := w.add("a")[0], w.Context()
 		store := w.outside(l)
-		queues := store.(jobs.Store)
 		expect := func(state string, ahead time.Duration, want eventstore.PeekResult) {
 			w.Helper()
-			got, err := store.(eventstore.NamedStore).Peek(ctx, eventstore.PeekParams{Ahead: ahead})
+			got, err := parts.Of(store).Named.Peek(ctx, eventstore.PeekParams{Ahead: ahead})
 			w.must(err)
 			want.Channel = got.Channel
 			if got != want {
@@ -74,14 +74,14 @@ func TestPeekReportsEachKindOfWork(t *testing.T) {
 		w.must(w.event(ctx, store, uuid.New(), outbox.After(time.Hour)))
 		expect("delayed", 0, eventstore.PeekResult{})
 		expect("due soon", 2*time.Hour, eventstore.PeekResult{Events: true, Jobs: true})
-		_, err := jobs.OperatorOf(queues).Cancel(ctx, id)
+		_, err := jobs.OperatorOf(store).Cancel(ctx, id)
 		w.must(err)
 		expect("cancelled job", 2*time.Hour, eventstore.PeekResult{Events: true})
 
 		w.must(w.job(ctx, store, 2))
-		w.must(jobs.OperatorOf(queues).PauseQueue(ctx, "chores", true))
+		w.must(jobs.OperatorOf(store).PauseQueue(ctx, "chores", true))
 		expect("paused queue", 0, eventstore.PeekResult{})
-		w.must(jobs.OperatorOf(queues).PauseQueue(ctx, "chores", false))
+		w.must(jobs.OperatorOf(store).PauseQueue(ctx, "chores", false))
 		w.must(w.event(ctx, store, uuid.New()))
 		due := eventstore.PeekResult{Events: true, Jobs: true}
 		expect("due", 0, due)

@@ -70,7 +70,7 @@ func TestNamingAStoreKeepsTheIDsThatItHasPublished(t *testing.T) {
 		if m := publish(old); m.ID != id || fmt.Sprint(m.Headers) != "map[outbox-store:old]" {
 			w.Errorf("the existing store published %v with %v, want %v", m.ID, m.Headers, id)
 		}
-		identity, err := fresh.(eventstore.NamedStore).Identify(w.Context(),
+		identity, err := parts.Of(fresh).Named.Identify(w.Context(),
 			eventstore.IdentifyParams{Name: "other"})
 		w.must(err)
 		if m := publish(fresh); m.ID == id || identity.EnqueuedID(m.ID) != id ||

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 
@@ -17,7 +18,7 @@ func TestStoreIsRenamedOnlyIfNoWorkWouldRepeat(t *testing.T) {
 		store := w.outside(l)
 		expect := func(want eventstore.Identity) {
 			w.Helper()
-			got, err := store.(eventstore.NamedStore).Identify(w.Context(),
+			got, err := parts.Of(store).Named.Identify(w.Context(),
 				eventstore.IdentifyParams{})
 			if err != nil || got != want {
 				w.Errorf("got %+v and error %v, want %+v", got, err, want)

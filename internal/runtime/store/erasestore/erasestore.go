@@ -137,9 +137,3 @@ type Row struct {
 	Cursor, Failure string // of a job
 	Policy          string // of a pending event; see eventstore.ParsePolicy
 }
-
-// Consumer is a consumer of the service that may still receive the person's data.
-type Consumer struct {
-	Name   string `json:"name"`
-	Reason string `json:"reason"`
-}

@@ -17,6 +17,7 @@ import (
 	pgretained "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/personal/events"
 	payments "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	retained "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -168,7 +169,7 @@ func bind[Tx, Event any](
 		})
 		return id, err
 	}
-	if store, ok := store.(jobs.Store); ok {
+	if parts.Of(store).Jobs != nil {
 		s.EnqueueJob = func(ctx context.Context, args jobs.Args) (ref jobs.Ref, err error) {
 			err = transact(ctx, func(tx Tx) error {
 				ref, err = jobs.Enqueue(ctx, store, tx, args)
