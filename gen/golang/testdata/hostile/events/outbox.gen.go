@@ -6,11 +6,13 @@ package events
 import (
 	"context"
 	"database/sql"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/integration/compiler/goldens/hostile/events/internal/outboxstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -35,27 +37,33 @@ type Event interface {
 // Store gives access to the service's PostgreSQL tables. Pass it to relays, consumers and operator
 // commands. It is safe for concurrent use. Create one per database: an enqueue immediately wakes
 // the relay that shares its Store.
-//
-// Store also has the methods of [storage.Store] and [storage.Operator], which the runtime calls.
 type Store struct {
-	storeAdapter
+	once  sync.Once
+	store outboxstore.Store
 }
-
-type storeAdapter = outboxstore.Store
 
 // NewStore returns a store that uses pool. The caller closes pool.
 func NewStore(pool *pgxpool.Pool) *Store {
 	s := new(Store)
-	outboxstore.Init(&s.storeAdapter, pool)
+	s.once.Do(func() { s.store = outboxstore.New(pool, s) })
 	return s
 }
+
+// ready prepares a zero Store, which has no pool, to work in its callers' transactions.
+func (s *Store) ready() outboxstore.Store {
+	s.once.Do(func() { s.store = outboxstore.Detached(s) })
+	return s.store
+}
+
+// Parts returns what the runtime uses of the store. A program has no need to call it.
+func (s *Store) Parts() storage.Parts { return s.ready().Parts() }
 
 // Enqueue adds events to the outbox in tx, in order, and returns their ids. They are published if
 // and only if tx commits. An *outbox.EventError reports an invalid event and leaves tx usable.
 // After any other error, roll tx back. Inside a handler, tx must be the handler's transaction, or
 // one of TransactSeparately.
 func (s *Store) Enqueue(ctx context.Context, tx pgx.Tx, events ...Event) ([]outbox.ID, error) {
-	return outboxstore.Enqueue(ctx, &s.storeAdapter, tx, events)
+	return outboxstore.Enqueue(ctx, s.ready(), tx, events)
 }
 
 // EnqueueVersions is like Enqueue for versions of one fact: events with the same name and key. They
@@ -63,7 +71,7 @@ func (s *Store) Enqueue(ctx context.Context, tx pgx.Tx, events ...Event) ([]outb
 func (s *Store) EnqueueVersions(
 	ctx context.Context, tx pgx.Tx, versions []Event, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return outboxstore.EnqueueVersions(ctx, &s.storeAdapter, tx, versions, opts)
+	return outboxstore.EnqueueVersions(ctx, s.ready(), tx, versions, opts)
 }
 
 // enqueueVersions serves handlers, whose runner wakes the relay after the commit.
@@ -80,7 +88,7 @@ var enqueueVersions = outboxstore.Emit[Event]
 func (s *Store) Atomically(
 	ctx context.Context, f func(ctx context.Context, tx pgx.Tx) error,
 ) error {
-	return s.storeAdapter.Atomically(ctx, f)
+	return s.ready().Atomically(ctx, sql.LevelDefault, f)
 }
 
 // AtomicallyAt is like Atomically, but begins its transaction at sql.LevelReadCommitted,
@@ -89,7 +97,7 @@ func (s *Store) Atomically(
 func (s *Store) AtomicallyAt(
 	ctx context.Context, level sql.IsolationLevel, f func(ctx context.Context, tx pgx.Tx) error,
 ) error {
-	return s.storeAdapter.AtomicallyAt(ctx, level, f)
+	return s.ready().Atomically(ctx, level, f)
 }
 
 // TransactSeparately is like Atomically, but always begins a transaction of its own. Inside a
@@ -97,20 +105,13 @@ func (s *Store) AtomicallyAt(
 func (s *Store) TransactSeparately(
 	ctx context.Context, f func(ctx context.Context, tx pgx.Tx) error,
 ) error {
-	return s.storeAdapter.TransactSeparately(ctx, f)
+	return s.ready().TransactSeparately(ctx, f)
 }
 
 // Migrate creates or upgrades outboxgen's tables, and touches no others. Call it before using the
 // store, outside any transaction. Concurrent calls take turns, also between processes, and the next
 // call completes an interrupted one. Tables that a newer release has upgraded are left as they are.
-func (s *Store) Migrate(ctx context.Context) error { return s.storeAdapter.Migrate(ctx) }
-
-// CountBacklog counts the events that have not been published yet.
-func (s *Store) CountBacklog(
-	ctx context.Context, p storage.CountBacklogParams,
-) (storage.CountBacklogResult, error) {
-	return s.storeAdapter.CountBacklog(ctx, p)
-}
+func (s *Store) Migrate(ctx context.Context) error { return outboxstore.Migrate(ctx, s.ready()) }
 
 // Transact runs f in a transaction at the connection's isolation level. It commits if f returns
 // nil; otherwise it rolls back and returns f's error. It then wakes the relay and the job queues
@@ -120,7 +121,7 @@ func (s *Store) CountBacklog(
 // BEGIN is sent with the first statement, and events with the next one or with COMMIT. Enqueue
 // methods still validate at once, but a database error may be returned by a later call.
 func (s *Store) Transact(ctx context.Context, f func(tx pgx.Tx) error) error {
-	return s.storeAdapter.Transact(ctx, f)
+	return s.ready().Transact(ctx, f)
 }
 
 // QueueVersions adds the statements of EnqueueVersions to batch. Send it with tx.SendBatch: a batch
@@ -129,5 +130,71 @@ func (s *Store) Transact(ctx context.Context, f func(tx pgx.Tx) error) error {
 func (s *Store) QueueVersions(
 	ctx context.Context, batch *pgx.Batch, versions []Event, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return outboxstore.QueueVersions(ctx, &s.storeAdapter, batch, versions, opts)
+	return outboxstore.QueueVersions(ctx, s.ready(), batch, versions, opts)
+}
+
+// CountBacklog counts the events that have not been published yet.
+func (s *Store) CountBacklog(
+	ctx context.Context, p storage.CountBacklogParams,
+) (storage.CountBacklogResult, error) {
+	return s.ready().Parts().CountBacklog(ctx, p)
+}
+
+// ListDeadLetters returns dead letters, the oldest first.
+func (s *Store) ListDeadLetters(
+	ctx context.Context, p storage.ListDeadLettersParams,
+) (storage.ListDeadLettersResult, error) {
+	return s.ready().Parts().ListDeadLetters(ctx, p)
+}
+
+// ReplayDeadLetters makes dead letters pending again, with the same ids and zero attempts. A
+// Blocking one keeps its position; others go to the end of the outbox. An event that fails
+// again regains its original Seq, so Seq orders the dead letters of a key.
+func (s *Store) ReplayDeadLetters(
+	ctx context.Context, p storage.ReplayDeadLettersParams,
+) (storage.ReplayDeadLettersResult, error) {
+	return s.ready().Parts().ReplayDeadLetters(ctx, p)
+}
+
+// DiscardDeadLetters deletes dead letters. A Blocking one is removed by the relay, which then
+// unblocks its key.
+func (s *Store) DiscardDeadLetters(
+	ctx context.Context, p storage.DiscardDeadLettersParams,
+) (storage.DiscardDeadLettersResult, error) {
+	return s.ready().Parts().DiscardDeadLetters(ctx, p)
+}
+
+// EditDeadLetter replaces the payload of a dead letter.
+func (s *Store) EditDeadLetter(
+	ctx context.Context, p storage.EditDeadLetterParams,
+) (storage.EditDeadLetterResult, error) {
+	return s.ready().Parts().EditDeadLetter(ctx, p)
+}
+
+// InTx runs one of a consumer's transactions; see inbox.Store. A program has no need to call it.
+func (s *Store) InTx(
+	ctx context.Context, p inboxstore.InTxParams[pgx.Tx],
+) (inboxstore.InTxResult, error) {
+	return s.ready().InTx(ctx, p)
+}
+
+// ListDeadMessages returns the messages that consumers gave up on, oldest first.
+func (s *Store) ListDeadMessages(
+	ctx context.Context, p inboxstore.ListDeadMessagesParams,
+) (inboxstore.ListDeadMessagesResult, error) {
+	return s.ready().Parts().Inbox.ListDeadMessages(ctx, p)
+}
+
+// ReplayDeadMessages asks the running consumers to handle dead messages again.
+func (s *Store) ReplayDeadMessages(
+	ctx context.Context, p inboxstore.ReplayDeadMessagesParams,
+) (inboxstore.ReplayDeadMessagesResult, error) {
+	return s.ready().Parts().Inbox.ReplayDeadMessages(ctx, p)
+}
+
+// DiscardDeadMessages deletes dead messages, and records their events as handled.
+func (s *Store) DiscardDeadMessages(
+	ctx context.Context, p inboxstore.DiscardDeadMessagesParams,
+) (inboxstore.DiscardDeadMessagesResult, error) {
+	return s.ready().Parts().Inbox.DiscardDeadMessages(ctx, p)
 }

@@ -82,6 +82,6 @@ ORDER BY t."created_at", t."id"::text LIMIT $4::integer`
 func (s *Store) RepairChargeCreatedV1(
 	rebuild func(ctx context.Context, tx pgx.Tx, key string) (ChargeCreatedV1, error),
 ) reconcile.Repair {
-	transact := outboxstore.Transactor(&s.storeAdapter)
+	transact := outboxstore.Transactor(s.ready())
 	return reconcile.NewRepair(transact, rebuild, s.EnqueueChargeCreatedV1)
 }

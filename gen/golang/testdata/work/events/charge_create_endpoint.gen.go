@@ -60,7 +60,7 @@ func (s *Store) ChargeCreateHandler(
 	) (PaymentCaptureV1, error) {
 		return api.ChargeCreate(ctx, ChargeCreateTx{Tx: tx}, r)
 	}
-	return idempotency.FinishHandler(s, endpointChargeCreate, scope, handle, s.EnqueuePaymentCaptureV1, opts...)
+	return idempotency.FinishHandler(s, endpointChargeCreate, scope, handle, opts...)
 }
 
 // ChargeCreate sends POST /charges, and retries with the same key.
