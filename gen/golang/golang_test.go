@@ -237,7 +237,7 @@ func TestOnlyACatalogueWithConsumersHasAnInbox(t *testing.T) {
 	for name, c := range cases(t) {
 		var found bool
 		for _, f := range emit(t, name, c) {
-			found = found || bytes.Contains(f.Content, []byte("store.Inbox[Tx]\n"))
+			found = found || bytes.Contains(f.Content, []byte(") InTx("))
 			if len(c.Consumers)+len(c.Jobs) == 0 &&
 				bytes.Contains(f.Content, []byte("runtime/inbox")) {
 				t.Errorf("%s/%s imports the inbox", name, f.Path)

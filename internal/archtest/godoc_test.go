@@ -37,7 +37,7 @@ func TestGoDocShowsEveryFieldAndMethod(t *testing.T) {
 				checked++
 				name := pkg.Name() + "." + object.Name() + "." + member.Name()
 				if !isShown(shown, object.Type(), member.Name()) {
-					t.Errorf("go doc does not show %s, which %s declares", name, member.Pkg().Path())
+					t.Errorf("go doc lacks %s, which %s declares", name, member.Pkg().Path())
 				}
 			}
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
@@ -52,7 +53,7 @@ type inspected struct {
 	err error
 }
 
-func (s inspected) Parts() storage.Parts { return s.ReplacedBy(s) }
+func (s inspected) Parts() storage.Parts { return &parts.Store{Operator: s} }
 
 func (s inspected) Inspect(
 	context.Context, eventstore.InspectParams,

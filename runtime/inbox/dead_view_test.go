@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
-	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -22,7 +21,7 @@ type slowListing struct {
 	calls atomic.Int64
 }
 
-func (s *slowListing) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
+func (s *slowListing) Parts() storage.Parts { return s.replacedBy(s) }
 
 func (s *slowListing) ListDeadMessages(
 	context.Context, inboxstore.ListDeadMessagesParams,

@@ -12,7 +12,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
-	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -98,7 +97,7 @@ type scattered struct {
 	chunks  int
 }
 
-func (s *scattered) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
+func (s *scattered) Parts() storage.Parts { return s.replacedBy(s) }
 
 func (s *scattered) Forget(
 	context.Context, consumerstore.ForgetParams,
@@ -122,7 +121,7 @@ type paged struct {
 	starts []byte
 }
 
-func (s *paged) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
+func (s *paged) Parts() storage.Parts { return s.replacedBy(s) }
 
 func (s *paged) Forget(
 	_ context.Context, p consumerstore.ForgetParams,

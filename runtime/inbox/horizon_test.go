@@ -9,7 +9,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
-	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -21,10 +20,10 @@ type forgetfulStore struct {
 	until time.Time
 }
 
-func (s forgetfulStore) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
+func (s forgetfulStore) Parts() storage.Parts { return s.replacedBy(s) }
 
 func (s forgetfulStore) ReadHorizon(
-	context.Context, *memTx, consumerstore.ReadHorizonParams,
+	context.Context, any, consumerstore.ReadHorizonParams,
 ) (consumerstore.ReadHorizonResult, error) {
 	return consumerstore.ReadHorizonResult{HandledAt: s.until}, nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/meminbox"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -44,20 +45,28 @@ type memTx struct {
 
 func (tx *memTx) effect(s string) { tx.effects = append(tx.effects, s) }
 
-func (s *memStore) Parts() storage.Parts {
+func (s *memStore) Parts() storage.Parts { return s.replacedBy(s) }
+
+// typedStore is a memStore, or a wrapper that embeds one.
+type typedStore interface {
+	inbox.Store[*memTx]
+	consumerstore.Operations
+}
+
+// replacedBy returns the parts of a wrapper of s.
+func (s *memStore) replacedBy(wrapper typedStore) *parts.Store {
 	p := *parts.Of(&s.Store)
-	p.Inbox = untypedStore{s}
+	p.Inbox = untypedStore{wrapper}
 	return &p
 }
 
-// untypedStore is a memStore as the part of a store.
-type untypedStore struct{ *memStore }
+type untypedStore struct{ typedStore }
 
 func (s untypedStore) InTx(
 	ctx context.Context, p inboxstore.InTxParams[any],
 ) (inboxstore.InTxResult, error) {
 	run := func(tx *memTx) error { return p.Run(tx) }
-	return s.memStore.InTx(ctx, inboxstore.InTxParams[*memTx]{Options: p.Options, Run: run})
+	return s.typedStore.InTx(ctx, inboxstore.InTxParams[*memTx]{Options: p.Options, Run: run})
 }
 
 func (s *memStore) InTx(

@@ -16,7 +16,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
-	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -71,7 +70,7 @@ type samplingStore struct {
 	begun atomic.Int32
 }
 
-func (s *samplingStore) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
+func (s *samplingStore) Parts() storage.Parts { return s.replacedBy(s) }
 
 func (s *samplingStore) BeginAttempt(
 	context.Context, consumerstore.BeginAttemptParams,

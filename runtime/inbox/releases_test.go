@@ -9,7 +9,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
-	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -21,10 +20,10 @@ type countingStore struct {
 	counts map[consumerstore.ReadAttemptsParams]int32
 }
 
-func (s countingStore) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
+func (s countingStore) Parts() storage.Parts { return s.replacedBy(s) }
 
 func (s countingStore) CountFailure(
-	_ context.Context, _ *memTx, p consumerstore.CountFailureParams,
+	_ context.Context, _ any, p consumerstore.CountFailureParams,
 ) (consumerstore.CountFailureResult, error) {
 	s.counts[consumerstore.ReadAttemptsParams(p)]++
 	return consumerstore.CountFailureResult{Attempts: s.counts[consumerstore.ReadAttemptsParams(
@@ -118,10 +117,10 @@ type parkingStore struct {
 	parked *int
 }
 
-func (s parkingStore) Parts() storage.Parts { return storetest.Replace(s.countingStore, s) }
+func (s parkingStore) Parts() storage.Parts { return s.replacedBy(s) }
 
 func (s parkingStore) AddDeadMessage(
-	context.Context, *memTx, consumerstore.AddDeadMessageParams,
+	context.Context, any, consumerstore.AddDeadMessageParams,
 ) (consumerstore.AddDeadMessageResult, error) {
 	*s.parked++
 	return consumerstore.AddDeadMessageResult{}, nil
@@ -159,10 +158,10 @@ type slowStore struct {
 	release chan struct{}
 }
 
-func (s slowStore) Parts() storage.Parts { return storetest.Replace(s.countingStore, s) }
+func (s slowStore) Parts() storage.Parts { return s.replacedBy(s) }
 
 func (s slowStore) CountFailure(
-	ctx context.Context, tx *memTx, p consumerstore.CountFailureParams,
+	ctx context.Context, tx any, p consumerstore.CountFailureParams,
 ) (consumerstore.CountFailureResult, error) {
 	<-s.release
 	return s.countingStore.CountFailure(ctx, tx, p)

@@ -10,7 +10,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
-	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -18,10 +17,10 @@ import (
 
 type withoutGrant struct{ *memStore }
 
-func (s withoutGrant) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
+func (s withoutGrant) Parts() storage.Parts { return s.replacedBy(s) }
 
 func (withoutGrant) CountFailure(
-	context.Context, *memTx, consumerstore.CountFailureParams,
+	context.Context, any, consumerstore.CountFailureParams,
 ) (consumerstore.CountFailureResult, error) {
 	return consumerstore.CountFailureResult{},
 		errors.New("Error 1142 (42000): INSERT command denied")

@@ -15,7 +15,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
-	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -130,10 +129,10 @@ func TestShortTimeoutCostsAHealthyMessageAtMostOneDelivery(t *testing.T) {
 // lockedStore is a store whose inbox table is locked, as by a migration.
 type lockedStore struct{ *memStore }
 
-func (s lockedStore) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
+func (s lockedStore) Parts() storage.Parts { return s.replacedBy(s) }
 
 func (lockedStore) Claim(
-	ctx context.Context, _ *memTx, _ consumerstore.ClaimParams,
+	ctx context.Context, _ any, _ consumerstore.ClaimParams,
 ) (consumerstore.ClaimResult, error) {
 	<-ctx.Done()
 	return consumerstore.ClaimResult{}, ctx.Err()

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
-	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -52,7 +51,7 @@ type unforgetting struct {
 	calls int
 }
 
-func (s *unforgetting) Parts() storage.Parts { return storetest.Replace(s.memStore, s) }
+func (s *unforgetting) Parts() storage.Parts { return s.replacedBy(s) }
 
 func (s *unforgetting) Forget(
 	context.Context, consumerstore.ForgetParams,

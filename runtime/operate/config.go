@@ -56,7 +56,9 @@ func (c Config) withDefaults() Config {
 // serviceConfig returns the service, with the store that the call works on.
 func (c *call) serviceConfig() service.Config {
 	s := c.Service
-	s.Store = c.Store
+	if c.member != nil {
+		s.Store = c.member.Opened.Store
+	}
 	s.Variables = slices.Concat(s.Variables, optionVariables())
 	return s
 }

@@ -117,7 +117,7 @@ func protect(ctx context.Context, store *parts.Store) error {
 // checkServer refuses an unsupported server. Migrate may have a connection of its own, so a store
 // that does not answer only delays it briefly.
 func (c *call) checkServer(ctx context.Context) error {
-	if c.Store == nil || c.member != nil { // one of several was checked when it was opened
+	if c.Service.Store == nil { // one of several was checked when it was opened
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)

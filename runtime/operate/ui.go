@@ -54,7 +54,7 @@ func runUI(ctx context.Context, c *call) error {
 	if c.Service.Stores != nil {
 		ui, err = console.NewForStores(*c.Service.Stores, c.Service.Handlers.Types, config)
 	} else {
-		ui, err = console.New(c.Store, c.Service.Handlers.Types, config)
+		ui, err = console.New(c.Service.Store, c.Service.Handlers.Types, config)
 	}
 	if err != nil {
 		return err

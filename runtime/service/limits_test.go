@@ -12,8 +12,10 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
@@ -27,6 +29,12 @@ type capturedStore struct {
 }
 
 type captureMethods struct{ eventstore.CaptureStore }
+
+func (s capturedStore) Parts() storage.Parts {
+	p := *parts.Of(s.Store)
+	p.Capture = s
+	return &p
+}
 
 func (capturedStore) HeartbeatTopic() string { return "beats" }
 

@@ -6,16 +6,12 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
-	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 type refusingStore struct {
-	*storetest.Store
+	eventstore.Operator
 	err error
 }
-
-func (s refusingStore) Parts() storage.Parts { return s.ReplacedBy(s) }
 
 func (s refusingStore) Inspect(
 	context.Context, eventstore.InspectParams,

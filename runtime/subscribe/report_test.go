@@ -11,15 +11,16 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/meminbox"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 func newStockSubscriber(t *testing.T, consumer inbox.Config, config Config) *Subscriber {
-	type store struct{ inbox.Store[any] }
+	store := new(meminbox.Store)
 	s, err := New(nil,
-		inbox.New("stock", store{}, map[string]inbox.Route[any]{}).Configure(consumer), config)
+		inbox.New("stock", store, map[string]inbox.Route[any]{}).Configure(consumer), config)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -136,7 +136,7 @@ func Open(
 	h := &Handle{
 		Location: l, Opened: opened, Store: parts.Of(opened.Store), Pools: connbudget.Of(link),
 	}
-	if err == nil && (h.Store == nil || h.Handlers.Service == "") {
+	if err == nil && (opened.Store == nil || h.Handlers.Service == "") {
 		err = errors.New("stores.Config.Open must return a Store and Handlers")
 	}
 	if err == nil {

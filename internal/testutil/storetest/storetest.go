@@ -11,6 +11,8 @@ package storetest
 
 import (
 	"context"
+	"fmt"
+	"reflect"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
@@ -84,10 +86,24 @@ func Replace(store parts.Holder, wrapper any) *parts.Store {
 	return &p
 }
 
+// replace panics if the wrapper has a method for each of the part's, and yet is not a Part. An
+// override then has the wrong signature, and the test would run without it.
 func replace[Part any](part *Part, wrapper any) {
-	if implemented, ok := wrapper.(Part); ok && any(*part) != nil {
-		*part = implemented
+	if any(*part) == nil {
+		return
 	}
+	if implemented, ok := wrapper.(Part); ok {
+		*part = implemented
+		return
+	}
+
+	kind := reflect.TypeFor[Part]()
+	for method := range kind.Methods() {
+		if _, found := reflect.TypeOf(wrapper).MethodByName(method.Name); !found {
+			return
+		}
+	}
+	panic(fmt.Sprintf("storetest: a method of %T has another signature than in %v", wrapper, kind))
 }
 
 // WithJobs returns a copy of a store's parts that has other operations on jobs.

@@ -14,6 +14,12 @@ type Store interface {
 	// InTx calls p.Run in a new transaction and commits if it returns nil. It rolls back if Run
 	// fails or panics, and returns Run's error, possibly wrapped.
 	InTx(ctx context.Context, p inboxstore.InTxParams[any]) (inboxstore.InTxResult, error)
+	Operations
+}
+
+// Operations is a Store without the method that a program can replace, whose signature in a
+// generated store names the driver's transaction.
+type Operations interface {
 	// Claim tries to lock (consumer, event) until tx ends, without waiting, and records the event
 	// as handled.
 	Claim(ctx context.Context, tx any, p ClaimParams) (ClaimResult, error)

@@ -54,10 +54,11 @@ type Store struct {
 // Holder is a storage.Store or an inbox.Store.
 type Holder interface{ Parts() storage.Parts }
 
-// Of returns a store's parts, or nil if the store is nil.
+// Of returns a store's parts. A nil store, as in the configuration of a service with several
+// stores, has none.
 func Of(store Holder) *Store {
 	if store == nil {
-		return nil
+		return new(Store)
 	}
 	return store.Parts().(*Store)
 }

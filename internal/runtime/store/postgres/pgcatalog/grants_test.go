@@ -7,7 +7,7 @@ import (
 )
 
 func TestManualListsTheGrantsThatVerifyChecks(t *testing.T) {
-	manual, err := os.ReadFile("../../../docs/reference/rights.md")
+	manual, err := os.ReadFile("../../../../../docs/reference/rights.md")
 	if err != nil {
 		t.Fatal(err)
 	}
