@@ -17,6 +17,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/meminbox"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
@@ -114,7 +115,11 @@ func (s busyStore) Parts() storage.Parts {
 	return &p
 }
 
-func newBusyStore() busyStore { return busyStore{Store: memstore.New(2)} }
+func newBusyStore() busyStore {
+	s := busyStore{Store: memstore.New(2)}
+	s.deeperMethods.Store = new(meminbox.Store)
+	return s
+}
 
 func ago(d time.Duration) time.Time { return time.Now().Add(-d) }
 

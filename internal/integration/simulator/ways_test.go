@@ -163,8 +163,7 @@ func TestPlansHaveEveryWayOfTheAPI(t *testing.T) {
 		return !isEntryPoint || strings.HasSuffix(name, "V1") // a plan has event types of its own
 	})
 	members.Cover(t, methods, pgxEntryPoints, map[string]string{
-		"EnqueueDue": "only the relay calls it, for delayed events",
-		"Enqueue":    "it takes no options, and the checks choose each event's id",
+		"Enqueue": "it takes no options, and the checks choose each event's id",
 	})
 }
 
