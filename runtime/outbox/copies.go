@@ -23,7 +23,7 @@ func (p publication) IsCopy() bool { return p.item.Headers[relayed.OriginHeader]
 func (p publication) Copy(ctx context.Context, consumers []string) error {
 	if p.store.Copier == nil {
 		return Unreachable(errors.New("outbox: independent consumers need the store of a " +
-			" catalogue with consumers"))
+			"catalogue with consumers"))
 	}
 	m := messageOf(p.item)
 	text, err := json.Marshal(relayed.NewOrigin(eventOf(p.item)))

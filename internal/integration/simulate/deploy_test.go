@@ -43,7 +43,7 @@ func withMailer(c *service.Config) {
 		})
 		set.AddConsumer("mailer", "", true, mailer.Configure(set.Consumers[0].Inbox.Config()))
 	}
-	add(&c.Handlers, new(events.Store))
+	add(&c.Handlers, nil) // handlers need no store to be declared
 	opening(func(o *stores.Opened) { add(&o.Handlers, o.Store.(*events.Store)) })(c)
 }
 

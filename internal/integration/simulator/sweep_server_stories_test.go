@@ -137,7 +137,7 @@ func longEnqueue(w *trial) {
 	for _, label := range labels {
 		notes = append(notes, note{Label: label, Padding: strings.Repeat("x", 900<<10)})
 	}
-	w.mark("long-enqueue", `\.Store\.insert\b`, len(notes))
+	w.mark("long-enqueue", `\.engine\.Insert\b`, len(notes))
 	w.commit("long", func(ctx context.Context, tx any) error {
 		return w.enqueueAll(ctx, tx, notes)
 	})
@@ -148,7 +148,7 @@ func longEnqueue(w *trial) {
 func slowEnqueue(w *trial) {
 	oneEvent(w)
 	w.awaitRows(0, "outbox")
-	w.mark("report", `mysql\.Store\.compact`, 1)
+	w.mark("report", `mysql\.engine\.Compact`, 1)
 	w.restartUntil(0, "outbox_slow")
 }
 

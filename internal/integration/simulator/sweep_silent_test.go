@@ -15,7 +15,7 @@ import (
 type silentCall struct{ pattern, reason string }
 
 var silentCalls = []silentCall{
-	{`sqlite\.CheckTx`, "an open transaction must refuse this statement"},
+	{`sqlitetx\.CheckTx`, "an open transaction must refuse this statement"},
 	{`^ROLLBACK_TO`, "the error that caused the rollback is reported instead"},
 
 	// The work is repeated at once in another way, which reports its own failure.
@@ -28,7 +28,7 @@ var silentCalls = []silentCall{
 	{`outbox\.upkeep\.enqueueAllDue`, "fewer events are moved"},
 	{`outbox\.membership\.tryLeave`, "the relay tries again"},
 	{`^ReadKey@.*idempotency\.call\.transact`, "the key is read again under the write lock"},
-	{`^PRAGMA.*sqlite\.withoutWaiting`, "the connection is replaced"},
+	{`^PRAGMA.*sqlitetx\.withoutWaiting`, "the connection is replaced"},
 	{`jobs\.Wait .*idempotency\.call\.awaitJob`, "the job is read again"},
 
 	// The failure is stored with the event, where status shows it.
@@ -39,7 +39,7 @@ var silentCalls = []silentCall{
 	{`local\.Publisher\.handle`, "the relay reports an outage if the topic fails again"},
 	{`presence\.(Notices|view)\.`, "the inbox's upkeep reports an outage"},
 	{`operation\.Now|Service\.checkPool`, "the roles report an outage"},
-	{`outbox\.ForwardWakeups`, "other processes poll, and the roles report an outage"},
+	{`outbox\.forwardWakeups`, "other processes poll, and the roles report an outage"},
 	{`inbox\.engine\.(sampleAttempt|refund)`, "the upkeep refunds an attempt that is owed"},
 
 	// The runtime takes the safe answer, and asks again later.

@@ -123,10 +123,8 @@ func coversEveryWay(w *world) {
 	}
 
 	exempt := map[string]string{
-		"outbox.DerivedID":      "it enqueues nothing",
-		"outbox.Insert":         "only Store.Enqueue calls it",
-		"outbox.InsertVersions": "only the generated methods call it",
-		"jobs.RunSchedule":      "it takes no transaction, arguments or options",
+		"outbox.DerivedID": "it enqueues nothing",
+		"jobs.RunSchedule": "it takes no transaction, arguments or options",
 	}
 	if _, isDatabaseSQL := w.jobs.(*pgsql.Store); isDatabaseSQL {
 		const reason = "this fixture has no job with a key"

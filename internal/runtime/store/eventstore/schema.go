@@ -96,7 +96,7 @@ func (s Schema) compare(need FeatureVersion, have SchemaVersion) error {
 // migrations names the files to apply. Their numbers are the team's own.
 func (s Schema) migrations(need FeatureVersion, first int) string {
 	if s.Migrations == "" {
-		return "the migrations with Relay.Migrate, or the generated schema.sql"
+		return "the migrations with Store.Migrate, or the generated schema.sql"
 	}
 	name := func(version int) string {
 		return fmt.Sprintf("…_outboxgen_%s_%d.sql", need.Feature, version)

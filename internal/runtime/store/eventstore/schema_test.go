@@ -57,3 +57,10 @@ func TestASchemaIsComparedWithTheDatabases(t *testing.T) {
 		t.Errorf("without migrations: got %v", err)
 	}
 }
+
+func TestSchemaWithoutMigrationFilesNamesTheStoresMethod(t *testing.T) {
+	got := Schema{}.migrations(FeatureVersion{}, 1)
+	if !strings.Contains(got, "Store.Migrate") {
+		t.Errorf("got %q, want advice to call Store.Migrate", got)
+	}
+}

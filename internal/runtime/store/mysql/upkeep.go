@@ -38,7 +38,10 @@ func (s *engine) PurgeSent(ctx context.Context, p eventstore.PurgeParams) (n int
 		n, err = db.PurgeSent(ctx, q)
 		return err
 	})
-	return n, err
+	if err != nil { // a failed commit has deleted nothing
+		return 0, err
+	}
+	return n, nil
 }
 
 // Listen returns eventstore.ErrUnsupported, so the relay finds other processes' events by polling.

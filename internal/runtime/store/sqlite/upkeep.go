@@ -23,5 +23,8 @@ func (s *engine) PurgeSent(ctx context.Context, p eventstore.PurgeParams) (n int
 		n, err = s.queriesOn(tx).PurgeSentBefore(ctx, q)
 		return err
 	})
-	return n, err
+	if err != nil { // a failed commit has deleted nothing
+		return 0, err
+	}
+	return n, nil
 }
