@@ -49,8 +49,11 @@ func NewStore(pool *pgxpool.Pool) *Store {
 	return s
 }
 
-// ready prepares a zero Store, which has no pool, to work in its callers' transactions.
+// ready prepares a zero or nil Store, which has no pool, to work in its callers' transactions.
 func (s *Store) ready() outboxstore.Store {
+	if s == nil {
+		s = new(Store)
+	}
 	s.once.Do(func() { s.store = outboxstore.Detached(s) })
 	return s.store
 }
