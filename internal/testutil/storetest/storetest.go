@@ -134,11 +134,11 @@ func (s *Store) InsertRows(ctx context.Context, rows []storage.Row) error {
 	return err
 }
 
-// Inbox is an inbox.Store.
-type Inbox[Tx any] struct{ parts.Holder }
+// Inbox is an inbox.Store, and also a service.Store.
+type Inbox[Tx any] struct{ *parts.Store }
 
 // Typed lets inbox.New accept a wrapper, whose transactions have type Tx.
-func Typed[Tx any](store parts.Holder) Inbox[Tx] { return Inbox[Tx]{store} }
+func Typed[Tx any](store parts.Holder) Inbox[Tx] { return Inbox[Tx]{parts.Of(store)} }
 
 // InTx calls that of the store's part.
 func (s Inbox[Tx]) InTx(
@@ -148,7 +148,7 @@ func (s Inbox[Tx]) InTx(
 		typed, _ := tx.(Tx) // a store in memory may have no transaction
 		return p.Run(typed)
 	}
-	return parts.Of(s).Inbox.InTx(ctx, inboxstore.InTxParams[any]{Options: p.Options, Run: run})
+	return s.Store.Inbox.InTx(ctx, inboxstore.InTxParams[any]{Options: p.Options, Run: run})
 }
 
 // Use is the generated Store.Use, for a store whose static type lacks it.

@@ -104,7 +104,7 @@ func TestEveryStateOfAJobHasACase(t *testing.T) {
 	for _, c := range criteria["state"] {
 		tested[c.value] = c
 	}
-	function := source(t, "internal/upper/operation/states.go").all(`(?s)func JobStates(.*?)\n}`)
+	function := source(t, "../internal/runtime/operation/states.go").all(`(?s)func JobStates(.*?)\n}`)
 	members.Cover(t, page{body: strings.Join(function, "")}.all(`"(\w+)"`), tested, nil)
 
 	var stored []string

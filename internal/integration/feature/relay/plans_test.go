@@ -121,7 +121,7 @@ func TestPageOfAListReadsNoOtherRowsWithoutStatistics(t *testing.T) {
 
 	// The parameters are in the order of queries.FindEvents and queries.ListDeadMessages.
 	for list, pages := range map[string]int{
-		"events": w.pages(queries.PlanPage, w.text("FindEventsWithoutRetention"), 1000,
+		"events": w.pages(queries.PlanPage, w.text("FindEvents"), 1000,
 			"pending", nil, first, 5000, first, far, "", "", "", 0, "", "", "", 50),
 		"messages": w.pages(queries.PlanPage, w.text("ListDeadMessages"), 1000,
 			5000, "", nil, "", 0, "", "", "", first, far, "", "", 0, 50),
@@ -146,7 +146,7 @@ func TestDeadLettersAreFoundAmongMany(t *testing.T) {
 	list, err := w.store.ListDeadLetters(t.Context(), storage.ListDeadLettersParams{Limit: 2000})
 	w.must(err)
 	last := list.DeadLetters[len(list.DeadLetters)-1]
-	find := w.text("FindEventsWithoutRetention")
+	find := w.text("FindEvents")
 	far := time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 	for _, believe := range []string{`SELECT 1`, `ANALYZE outbox_dead`} {
 		w.exec(believe)

@@ -197,6 +197,9 @@ func (w *world) arguments() map[string]any {
 		"LockHolds.Ids": dead, "LeaseHolds.Ids": dead, "DeleteHolds.Ids": dead,
 		"ListAttempts.Ids": dead, "Names": "a b", "SaveStoreList.Since": int64(1),
 		"RetriesSince": time.Time{}, "DelayedSince": time.Time{},
+		// Only the other engines' statements use these fields of the shared structs.
+		"AnyID": false, "ReadKeys.First": 0, "ReadKeys.Last": 0, "ReadDue.UpTo": 0,
+		"SentFrom": 0, "SentTo": 0,
 	}
 }
 
@@ -321,7 +324,8 @@ func (w *world) argument(values map[string]any, method string, kind reflect.Type
 			v, ok = values[name]
 		}
 		if !ok {
-			w.Fatalf("there is no value for %s of %s: add one", name, method)
+			w.Errorf("there is no value for %s of %s: add one", name, method)
+			return reflect.Zero(kind)
 		}
 		return converted(v, kind)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"reflect"
 )
 
 // This file sends statements on database/sql, for MySQL's and SQLite's generated functions.
@@ -51,9 +52,18 @@ func Many[R any](
 			return nil, err
 		}
 		all = append(all, convert())
+		Clear(columns)
 	}
 	if err := cmp.Or(rows.Close(), rows.Err()); err != nil {
 		return nil, err
 	}
 	return all, nil
+}
+
+// Clear zeroes the values that columns point to. A driver may scan a row into the memory of the
+// value that it finds there, as ncruces's does, and would then overwrite the previous row.
+func Clear(columns []any) {
+	for _, column := range columns {
+		reflect.ValueOf(column).Elem().SetZero()
+	}
 }

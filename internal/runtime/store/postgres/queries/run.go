@@ -58,6 +58,7 @@ func Many[R any](
 			return nil, err
 		}
 		all = append(all, convert())
+		query.Clear(columns)
 	}
 	if err := rows.Err(); err != nil {
 		return nil, err
