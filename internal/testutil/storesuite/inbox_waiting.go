@@ -180,7 +180,9 @@ func (c *consuming[Tx]) testHoldScope() {
 // aged is a store whose notices were renewed an hour ago.
 type aged struct{ *storetest.Store }
 
-func (s aged) Parts() storage.Parts { return s.ReplacedBy(s) }
+func (s aged) Parts() storage.Parts {
+	return storetest.WithoutLoneMessages(s.ReplacedBy(s))
+}
 
 func (s aged) ReadAttempts(
 	ctx context.Context, p consumerstore.ReadAttemptsParams,
@@ -330,7 +332,9 @@ func (c *consuming[Tx]) testWaitingLimits() {
 // withoutHolds is the store of a role that may not read holds.
 type withoutHolds struct{ *storetest.Store }
 
-func (s withoutHolds) Parts() storage.Parts { return s.ReplacedBy(s) }
+func (s withoutHolds) Parts() storage.Parts {
+	return storetest.WithoutLoneMessages(s.ReplacedBy(s))
+}
 
 func (withoutHolds) ListHolds(
 	context.Context, consumerstore.ListHoldsParams,

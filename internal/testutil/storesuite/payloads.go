@@ -118,7 +118,9 @@ type slowInbox struct {
 	slowLink
 }
 
-func (s *slowInbox) Parts() storage.Parts { return s.ReplacedBy(s) }
+func (s *slowInbox) Parts() storage.Parts {
+	return storetest.WithoutLoneMessages(s.ReplacedBy(s))
+}
 
 func bytesOf(messages []inboxstore.DeadMessage) (bytes int) {
 	for _, d := range messages {

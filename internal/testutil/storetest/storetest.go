@@ -106,6 +106,14 @@ func replace[Part any](part *Part, wrapper any) {
 	panic(fmt.Sprintf("storetest: a method of %T has another signature than in %v", wrapper, kind))
 }
 
+// WithoutLoneMessages returns a copy of a store's parts that lacks the joint statements for lone
+// messages, which would bypass a wrapper's overrides of the single ones.
+func WithoutLoneMessages(store parts.Holder) *parts.Store {
+	p := *parts.Of(store)
+	p.Lone = nil
+	return &p
+}
+
 // WithJobs returns a copy of a store's parts that has other operations on jobs.
 func WithJobs(store parts.Holder, db jobstore.DB) *parts.Store {
 	p := *parts.Of(store)

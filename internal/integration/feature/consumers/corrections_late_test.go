@@ -228,7 +228,9 @@ type searchCounter struct {
 	err      error
 }
 
-func (s *searchCounter) Parts() storage.Parts { return s.ReplacedBy(s) }
+func (s *searchCounter) Parts() storage.Parts {
+	return storetest.WithoutLoneMessages(s.ReplacedBy(s))
+}
 
 func (s *searchCounter) ListDeadMessages(
 	ctx context.Context, p inboxstore.ListDeadMessagesParams,

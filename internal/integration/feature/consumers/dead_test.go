@@ -232,7 +232,9 @@ type losingReply struct {
 	lost bool
 }
 
-func (f *losingReply) Parts() storage.Parts { return f.ReplacedBy(f) }
+func (f *losingReply) Parts() storage.Parts {
+	return storetest.WithoutLoneMessages(f.ReplacedBy(f))
+}
 
 func (f *losingReply) BeginAttempt(
 	ctx context.Context, p consumerstore.BeginAttemptParams,

@@ -273,12 +273,14 @@ func TestParkEndsARetryThatIgnoresItsCancellation(t *testing.T) {
 
 // marking is a store that reports each replay that has been marked as begun.
 type marking struct {
-	*storetest.Store // which lacks the method that marks several replays
+	*storetest.Store
 
 	afterMark func(text string)
 }
 
-func (m marking) Parts() storage.Parts { return m.ReplacedBy(m) }
+func (m marking) Parts() storage.Parts {
+	return storetest.WithoutLoneMessages(m.ReplacedBy(m))
+}
 
 func (m marking) MarkReplay(
 	ctx context.Context, p consumerstore.MarkReplayParams,
