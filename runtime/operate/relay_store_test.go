@@ -2,6 +2,7 @@ package operate_test
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,6 +46,48 @@ func TestRelayStoreIsWokenByEnqueuesOnTheMainStore(t *testing.T) {
 		stop()
 		if code := <-ended; code != operate.ExitOK || published != 1 {
 			t.Errorf("got exit code %d and %d published events", code, published)
+		}
+	})
+}
+
+// reportedStore counts the reports that a process saves in it.
+type reportedStore struct {
+	*memstore.Store
+	reports atomic.Int64
+}
+
+func (s *reportedStore) Parts() storage.Parts {
+	p := *parts.Of(s.Store)
+	p.Processes = s
+	return &p
+}
+
+func (s *reportedStore) SaveProcess(context.Context, eventstore.Process) error {
+	s.reports.Add(1)
+	return nil
+}
+
+func (*reportedStore) ListProcesses(context.Context) ([]eventstore.Process, error) {
+	return nil, nil
+}
+
+// Slow handlers can take every connection of the main store, and the process would then seem dead.
+func TestProcessSavesItsReportsThroughTheRelayStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		database := memstore.New(1)
+		main, relay := &reportedStore{Store: database}, &reportedStore{Store: database}
+		publishing := servicetest.Publishing(new(outboxtest.RecordingPublisher))
+		c := servicetest.OnBroker(main, publishing, nil)
+		c.Service.RelayStore = relay
+
+		ctx, stop := context.WithCancel(t.Context())
+		defer time.AfterFunc(time.Minute, stop).Stop()
+		code := operate.Run(ctx, c, operate.Process{Args: []string{"relay"}, Stderr: t.Output()})
+
+		inMain, inRelay := main.reports.Load(), relay.reports.Load()
+		if code != operate.ExitOK || inMain != 0 || inRelay == 0 {
+			t.Errorf("got exit code %d, %d reports through Store and %d through RelayStore",
+				code, inMain, inRelay)
 		}
 	})
 }

@@ -64,6 +64,26 @@ func TestFinishAnswersAnyTransportWithTheJobsOutcome(t *testing.T) {
 	expectRows(t, db, 2, 1, 2)
 }
 
+func TestFinishAppliesItsOptions(t *testing.T) {
+	t.Parallel()
+	url, _ := createSQLite(t)
+	s := connect(t, "sqlite", url, func(uuid.UUID) (string, error) { return "paid", nil })
+	pay := func(ctx context.Context, tx events.ChargePayTx) (events.PaymentCaptureV1, error) {
+		return oneBill{}.ChargePay(ctx, tx, events.ChargePayRequest{})
+	}
+	var seen outcomes
+	store, observed := s.store.(*events.Store), idempotency.WithObserver(&seen)
+	r := idempotency.Request{Scope: "a", Key: uuid.NewString()}
+
+	_, err := store.FinishChargePay(t.Context(), r, pay, observed)
+	equal(t, "before the job", err, idempotency.ErrInFlight)
+	jobstest.Drain(t, s.store, s.queue)
+	_, err = store.FinishChargePay(t.Context(), r, pay, observed)
+	must(t, err)
+
+	equal(t, "observed outcomes", fmt.Sprint(seen), "[in_flight replayed]")
+}
+
 func TestEndpointWithFinishCannotBeServedWithoutItsJob(t *testing.T) {
 	t.Parallel()
 	_, db := createSQLite(t)

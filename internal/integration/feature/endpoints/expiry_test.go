@@ -10,10 +10,12 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/idempotency/idempotencytest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -30,6 +32,57 @@ func passHours(t *testing.T, engine string, db *sql.DB, hours int64) {
 	}
 	execute(t, db, "UPDATE idempotency_key SET expires_at = expires_at - "+span)
 	execute(t, db, "UPDATE job SET available_at = available_at - "+span)
+}
+
+func TestSweepOfRecentKeysLeavesOlderAndUnexpiredKeys(t *testing.T) {
+	eachEngine(t, func(t *testing.T, name, url string, db *sql.DB) {
+		s := connect(t, name, url, nil)
+		recent := parts.Of(s.store).RecentKeys
+		equal(t, "the store sweeps recent keys", recent != nil, name != "sqlite")
+		if recent == nil {
+			return
+		}
+
+		// The keys are created first and expire afterwards, because requests sweep keys too.
+		server := httptest.NewServer(s)
+		defer server.Close()
+		for range 4 {
+			equal(t, "status", post(server.URL+"/charges", uuid.NewString(), tenEuros).status, 201)
+		}
+		server.Close()
+		ids := keyIDs(t, db)
+		for i, hours := range []int64{100, 2, 1} { // the last key does not expire
+			statement := "UPDATE idempotency_key SET expires_at = now() - interval '%d hours' " +
+				"WHERE id = $1"
+			if name == "mysql" {
+				statement = "UPDATE idempotency_key " +
+					"SET expires_at = (UNIX_TIMESTAMP() - %d * 3600) * 1000000 WHERE id = ?"
+			}
+			_, err := db.ExecContext(t.Context(), fmt.Sprintf(statement, hours), ids[i])
+			must(t, err)
+		}
+
+		for _, want := range []int{1, 1, 0} {
+			deleted, err := recent.SweepRecentKeys(t.Context(), 10*time.Hour, 1)
+			must(t, err)
+			equal(t, "deleted keys", deleted, want)
+		}
+		equal(t, "remaining keys", fmt.Sprint(keyIDs(t, db)), fmt.Sprint([]any{ids[0], ids[3]}))
+	})
+}
+
+// keyIDs returns the ids of the stored keys, in ascending order.
+func keyIDs(t *testing.T, db *sql.DB) (ids []any) {
+	rows, err := db.QueryContext(t.Context(), "SELECT id FROM idempotency_key ORDER BY id")
+	must(t, err)
+	defer func() { _ = rows.Close() }()
+	for rows.Next() {
+		var id any
+		must(t, rows.Scan(&id))
+		ids = append(ids, id)
+	}
+	must(t, rows.Err())
+	return ids
 }
 
 func TestFinishKeyLastsForItsTTLAfterTheJob(t *testing.T) {
