@@ -53,12 +53,9 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// serviceConfig returns the service, with the store that the call works on.
+// serviceConfig returns the service, with the variables that the options read.
 func (c *call) serviceConfig() service.Config {
 	s := c.Service
-	if c.member != nil {
-		s.Store = c.member.Opened.Store
-	}
 	s.Variables = slices.Concat(s.Variables, optionVariables())
 	return s
 }
