@@ -212,7 +212,7 @@ func (s *keySuite[Tx]) testSweep() {
 	_, err := parts.Of(s.store).Keys.SweepKeys(s.Context(), 2)
 	s.is(err, nil)
 	s.rows(1, 2)
-	_, err = parts.Of(s.store.(storage.Store)).Maintain(s.Context(), eventstore.MaintainParams{})
+	_, err = parts.Of(s.store).Maintain(s.Context(), eventstore.MaintainParams{})
 	s.is(err, nil)
 	s.rows(1, 1)
 	s.expect(s.store, true, nil)
