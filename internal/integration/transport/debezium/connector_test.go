@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/captured/events"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
@@ -116,7 +117,8 @@ func (d *deployment) checkMessages(ids []outbox.ID) {
 		})
 		d.must(err)
 		got, _ := d.received.Load(id)
-		if diff := cmp.Diff(stored.Events[0].Message, got, cmpopts.EquateEmpty()); diff != "" {
+		want := consumerstore.MessageOf(stored.Events[0].Message)
+		if diff := cmp.Diff(want, got, cmpopts.EquateEmpty()); diff != "" {
 			d.Errorf("the message differs (-stored +received):\n%s", diff)
 		}
 	}
