@@ -238,7 +238,8 @@ func reading(readers ...*reader) simulate.Change {
 
 // storeOf returns the generated store of a service that has only one.
 func storeOf(c *service.Config) *events.Store {
-	return c.Handlers.Consumers[0].Inbox.(*inbox.Inbox[*sql.Tx]).Member().(presence.Member).Store.Catalogue.(*events.Store)
+	member := c.Handlers.Consumers[0].Inbox.(*inbox.Inbox[*sql.Tx]).Member().(presence.Member)
+	return member.Store.Catalogue.(*events.Store)
 }
 
 // order returns the numbers of the events of a key that a consumer has applied, as digits.

@@ -85,7 +85,8 @@ func newStore(s setup, pool *pgxpool.Pool) *store {
 	st := &store{Store: events.NewStore(pool)}
 	if s.catalogue != "three" {
 		// Jobs count as one owner of the pool, and need none of the fixture's statements.
-		catalogue := pgstore.NewCatalogue(runtimestore.Settings{HasJobs: true, HasConsumers: true}, pgstore.Queries{})
+		settings := runtimestore.Settings{HasJobs: true, HasConsumers: true}
+		catalogue := pgstore.NewCatalogue(settings, pgstore.Queries{})
 		st.pool = new(pgstore.NewPgx(catalogue, pool, len(consumers[s.catalogue])-1, nil))
 	}
 	return st
