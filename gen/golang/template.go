@@ -132,6 +132,7 @@ var storeImports = []string{
 // templateData is the data of the store's templates.
 type templateData struct {
 	Engine, Service          string
+	Scope, FirstTenant       string // as in the catalogue
 	Tx, Pool                 string // the driver's types
 	StorePackage             string // the name of the driver's package in runtime/store
 	Pgx                      bool   // the driver is pgx, without database/sql
@@ -220,6 +221,8 @@ func (g *generator) templateData() (h templateData, err error) {
 	h = templateData{
 		Engine:        g.dialect.Name,
 		Service:       c.Service,
+		Scope:         c.Scope,
+		FirstTenant:   c.FirstTenant,
 		Tx:            driverTypeText(g.driver.Tx),
 		Pool:          driverTypeText(g.driver.Pool),
 		Shards:        c.Relay.Shards,

@@ -29,6 +29,9 @@ func (e *eraser) beginEntry(ctx context.Context) (err error) {
 		Actor: eventstore.Text(cmp.Or(e.Actor, "service")), Reason: eventstore.Text(e.Reason),
 		Command: "erase", Selection: subjectTerm + e.Subject,
 	}
+	if e.Tenant != "" {
+		e.entry.Selection += " tenant=" + eventstore.Text(e.Tenant)
+	}
 	if e.entry.ID, err = uuid.NewV7(); err != nil {
 		return err
 	}

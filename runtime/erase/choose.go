@@ -9,9 +9,7 @@ import (
 
 // choose reports whether to erase a row. If a row with the id remains, it is added to the report.
 func (e *eraser) choose(r *candidate, t *erasestore.Type, owner owner) bool {
-	clearedEvent := r.ContentType == erasestore.Cleared && r.Size == 0
-	clearedJob := r.table == erasestore.Jobs && r.finished() && string(r.Payload) == "{}" &&
-		len(r.Result) == 0
+	clearedEvent, clearedJob := r.isClearedEvent(), r.isClearedJob()
 	switch {
 	case clearedEvent && r.state() == string(eventstore.StateDead):
 		return true // a relay that was publishing a discarded event has made it a dead letter
@@ -53,6 +51,15 @@ func (e *eraser) choose(r *candidate, t *erasestore.Type, owner owner) bool {
 		e.mention(r, Unattributed)
 	}
 	return false
+}
+
+func (r *candidate) isClearedEvent() bool {
+	return r.ContentType == erasestore.Cleared && r.Size == 0
+}
+
+func (r *candidate) isClearedJob() bool {
+	return r.table == erasestore.Jobs && r.finished() && string(r.Payload) == "{}" &&
+		len(r.Result) == 0
 }
 
 // isDead reports whether a row waits for an operator.

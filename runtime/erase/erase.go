@@ -24,11 +24,19 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// Options configure an erasure. Only Subject is required.
+// Options configure an erasure. Subject is required, and so is a tenant if the catalogue has a
+// scope.
 type Options struct {
 	// Subject is the person's id. It is compared according to the type of each subject field, so
 	// the case of a UUID and the leading zeros of an integer do not matter.
 	Subject string
+	// Tenant limits the erasure to the rows of one tenant, if the catalogue has a scope. It
+	// defaults to the tenant of the context, so a handler erases for the tenant of its event or
+	// job. Rows without a tenant belong to the catalogue's first_tenant.
+	Tenant string
+	// AllTenants erases the id in every tenant, and in rows without one. Set it only if an id means
+	// the same person in all tenants.
+	AllTenants bool
 	// Discard also removes the person's unfinished work: pending, delayed and dead events, dead and
 	// waiting messages, and jobs that are not done. That work is never carried out.
 	Discard bool
@@ -148,6 +156,9 @@ const (
 	// An Unattributed row contains the id, but not as a subject. It is never removed,
 	// because the match may be a coincidence.
 	Unattributed Cause = "unattributed"
+	// A Tenantless row has the id, but no tenant, in a catalogue without a first_tenant. It is
+	// removed with Options.AllTenants.
+	Tenantless Cause = "tenantless"
 )
 
 // Run erases a person's data from store, which is a generated Store. It uses a short transaction
@@ -182,7 +193,10 @@ func run(ctx context.Context, store *parts.Store, tx any, o Options) (Report, er
 	}
 	e := &eraser{Options: o, store: store, inTx: tx != nil, caller: enclosing.HandlerOf(ctx)}
 	e.report.Erased, e.cleaned = map[string]int{}, map[storage.ID]bool{}
-	err := e.connect(ctx, source, tx)
+	err := e.chooseTenant(ctx)
+	if err == nil {
+		err = e.connect(ctx, source, tx)
+	}
 	if err == nil {
 		e.subject, err = newSubject(o.Subject, e.db.Catalogue().Types)
 	}

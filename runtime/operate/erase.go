@@ -36,6 +36,10 @@ func eraseFlags(c *call) {
 	o := &c.args.erase
 	recordFlags(c)
 	c.textFilter(&o.Subject, "subject", "the person's `id`, as in the catalogue's subject fields")
+	c.textFilter(&o.Tenant, "tenant",
+		"erase only this `tenant`'s rows, if the catalogue has a scope")
+	c.flags.BoolVar(&o.AllTenants, "all-tenants", false,
+		"erase the id in every tenant, and in rows without one")
 	c.flags.BoolVar(&o.Discard, "discard", false,
 		"also discard the person's unfinished events, messages and jobs")
 	c.flags.BoolVar(&o.DiscardUndecodable, "discard-undecodable", false,
@@ -200,6 +204,8 @@ var erasureAdvice = []struct {
 		"the type's subject and erase again, or let the row expire"},
 	{erase.Unattributed, "if the id is the person's and in a field, add that field to the type's " +
 		"subject and erase again, or let the row expire"},
+	{erase.Tenantless, "if the id means the same person in every tenant, use --all-tenants; " +
+		"otherwise discard the row by its id, or let it expire"},
 }
 
 func (c *call) printRemaining(title string, count int, rows []erase.Row) {

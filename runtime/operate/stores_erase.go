@@ -167,7 +167,7 @@ func (t *multiStoreCommand) search(
 	service := *t.allStores
 	o := erase.Options{
 		Subject: t.args.erase.Subject, CaughtUp: t.args.erase.CaughtUp, DryRun: true,
-		Service: &service,
+		Tenant: t.args.erase.Tenant, AllTenants: t.args.erase.AllTenants, Service: &service,
 	}
 	if !drained.IsZero() {
 		service.Drained, o.Wait = drained, t.args.erase.Wait

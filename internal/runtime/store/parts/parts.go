@@ -15,6 +15,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/reconcilestore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -22,6 +23,9 @@ import (
 // the engine lacks the feature, or if the store is in memory.
 type Store struct {
 	eventstore.Core // the outbox, whose operations every store has
+
+	// Scope is the catalogue's statement of which header names the tenant.
+	Scope outbox.Scope
 
 	Inbox consumerstore.Store
 	Lone  consumerstore.LoneMessages

@@ -7,6 +7,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/tables"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -17,6 +18,7 @@ type Settings struct {
 	Retention, DeadRetention time.Duration
 	Names                    tables.Names
 	Tables                   Tables
+	Scope                    outbox.Scope
 
 	// These say what the catalogue declares now. The tables of a removed feature remain.
 	HasConsumers, HasJobs, HasEndpoints bool

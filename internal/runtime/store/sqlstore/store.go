@@ -40,7 +40,7 @@ func New(c *Catalogue, instance *eventstore.Instance, e Engine, generated any) *
 	*p = parts.Store{
 		Instance: instance, Relay: s, Operator: s, Named: s, Processes: s,
 		Lister: s, Delays: s, Renamer: s, StoreList: s, Indexes: e, Reconcile: e,
-		Catalogue: generated,
+		Scope: c.Settings.Scope, Catalogue: generated,
 	}
 
 	if c.Settings.HasConsumers {
