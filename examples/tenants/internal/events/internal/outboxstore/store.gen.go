@@ -27,6 +27,7 @@ var catalogue = pgstore.NewCatalogue(store.Settings{
 	Shards:           shardCount,
 	Retention:        time.Duration(0),
 	DeadRetention:    time.Duration(0),
+	Scope:            outbox.Scope{Header: "tenant", FirstTenant: "north"},
 	HasConsumers:     true,
 	HasJobs:          true,
 	HasEndpoints:     true,
