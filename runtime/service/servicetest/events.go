@@ -32,6 +32,9 @@ type receipt struct {
 	message  int
 }
 
+// lane is the scope of a consumer's order, as on every broker.
+type lane struct{ topic, key string }
+
 func (b *broker) forgetAcknowledgements() {
 	for _, r := range b.recent {
 		delete(b.done, r)
@@ -76,16 +79,16 @@ func (r *run) injectIntoConsumers(handlers binding.Set) (stop func()) {
 }
 
 // deliver tries each unacknowledged message once, and reports whether there was any. Only another
-// version of the same event may pass a message that has failed.
+// version of the same event may pass a failed message of its topic and key.
 func (r *run) deliver(ctx context.Context, handlers binding.Set) (tried bool) {
 	for _, c := range handlers.Consumers {
 		if !c.Handled {
 			continue
 		}
-		topics, failed := c.Inbox.Config().Topics, map[string]*outbox.Message{}
+		topics, failed := c.Inbox.Config().Topics, map[lane]*outbox.Message{}
 		for n, m := range r.broker.messages {
-			at := receipt{c.Name, n}
-			first := failed[m.Key]
+			at, in := receipt{c.Name, n}, lane{m.Topic, m.Key}
+			first := failed[in]
 			isHeld := first != nil &&
 				(first.ID != m.ID || relayed.TimesOf(first.Headers,
 					first.CreatedAt).Overtook(relayed.TimesOf(m.Headers, m.CreatedAt)))
@@ -93,7 +96,9 @@ func (r *run) deliver(ctx context.Context, handlers binding.Set) (tried bool) {
 				continue
 			}
 			if _, isSnoozed := r.broker.snoozed[at]; isSnoozed || r.broker.holding[at] {
-				failed[m.Key] = &m
+				if m.Key != "" {
+					failed[in] = &m
+				}
 				continue
 			}
 
@@ -102,7 +107,7 @@ func (r *run) deliver(ctx context.Context, handlers binding.Set) (tried bool) {
 			}
 			tried = true
 			if err := r.handle(ctx, c, at); err != nil && m.Key != "" {
-				failed[m.Key] = &m
+				failed[in] = &m
 			}
 		}
 	}

@@ -157,6 +157,50 @@ func TestServiceTestEndsWhenAMessageHoldsItsKey(t *testing.T) {
 	}
 }
 
+func TestServiceTestLetsASnoozeWaitForOtherWork(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		topic, key string
+		want       []string
+	}{
+		"the same topic and key": {"payments", "booking 1", nil},
+		"another topic":          {"bookings", "booking 1", []string{"awaited", "snoozing"}},
+		"no key":                 {"payments", "", []string{"awaited", "snoozing"}},
+	} {
+		snoozing := outboxtest.Message(t, sqlite.ChargeCreatedV1{ChargeID: uuid.New()})
+		awaited := outboxtest.Message(t, sqlite.ChargeCreatedV1{ChargeID: uuid.New()})
+		snoozing.Topic, snoozing.Key, awaited.Topic, awaited.Key = "payments", c.key, c.topic, c.key
+
+		// The awaited event snoozes once too, so that it comes up while the first is asleep.
+		var applied []string
+		hasSnoozed := false
+		route := func(_ context.Context, _ *sql.Tx, m *outbox.Message) error {
+			switch {
+			case m.ID == snoozing.ID && len(applied) == 0:
+				return inbox.Snooze(time.Hour)
+			case m.ID == snoozing.ID:
+				applied = append(applied, "snoozing")
+			case !hasSnoozed:
+				hasSnoozed = true
+				return inbox.Snooze(time.Minute)
+			default:
+				applied = append(applied, "awaited")
+			}
+			return nil
+		}
+
+		store := newChain(t, "sqlite").store
+		servicetest.Run(t, store, func(store serviceStore) (s binding.Set) {
+			routes := map[string]inbox.Route[*sql.Tx]{"charge.created@1": route}
+			s.AddConsumer("ledger", "", true, inbox.New("ledger", store, routes))
+			return s
+		}, servicetest.Options{Deliver: []*outbox.Message{snoozing, awaited}, Skip: 3 * time.Hour})
+		if !slices.Equal(applied, c.want) {
+			t.Errorf("%s: got %v, want %v", name, applied, c.want)
+		}
+	}
+}
+
 // stoppedTest records the failure that stops a test.
 type stoppedTest struct {
 	testing.TB
