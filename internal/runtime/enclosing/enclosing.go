@@ -133,6 +133,16 @@ func FindStore(ctx context.Context, matches func(store any) bool) any {
 // HandlerOf returns the handler that ctx belongs to, or the zero Handler.
 func HandlerOf(ctx context.Context) Handler { return cmp.Or(innermost(ctx), new(scope)).handler }
 
+// IsInHandler reports whether ctx descends from the context of a consumer, a job or an endpoint.
+func IsInHandler(ctx context.Context) bool {
+	for s := range scopes(ctx) {
+		if s.handler.Kind != "" {
+			return true
+		}
+	}
+	return false
+}
+
 // WasJoined reports whether any call has joined the innermost transaction of ctx.
 func WasJoined(ctx context.Context) bool {
 	s := innermost(ctx)

@@ -42,6 +42,11 @@ func TestTenants(t *testing.T) {
 		{"SetHasOneTenant", setsOfTenants, "set", ""},
 		{"MiddlewareGetsTheTenantOfASetWithoutAScope", setsWithoutScope, "set", ""},
 		{"StoreMiddlewareWrapsEveryHandler", storeMiddleware, everyKind, ""},
+		{"StoreMiddlewareWrapsAJobsOwnTransactions", middlewareOfOwnTxs, "job", ""},
+		{
+			"StoreMiddlewareWrapsSeparateWork", middlewareOfSeparateTx,
+			"consumer job completion endpoint", "postgresql",
+		},
 		{"HandlerEnqueuesUnderItsOwnSearchPath", ownSearchPath, everyKind, "postgresql"},
 		{"EachHandlerOfABatchEnqueuesUnderItsOwnPath", ownPathInBatches, "consumer", "postgresql"},
 		{"DeferredConstraintFailsTheHandler", deferredConstraint, "", "postgresql sqlite"},

@@ -58,6 +58,10 @@ func (s *Store) Transact(ctx context.Context, f func(tx any) error) error {
 	if err := checkBegin(ctx); err != nil {
 		return err
 	}
+	if s.needsMiddleware(ctx) { // which may call Atomically, so the transaction must be joinable
+		return s.begin(ctx, sql.LevelDefault,
+			func(_ context.Context, tx any) error { return f(tx) })
+	}
 	return s.transactAndWake(ctx, sql.LevelDefault, f)
 }
 
@@ -99,10 +103,17 @@ func (s *Store) join(ctx context.Context) (*enclosing.Call, error) {
 	return call, err
 }
 
+// needsMiddleware reports whether the store's middleware wraps a transaction that begins with ctx.
+// It does not wrap one that it begins itself, which would never end.
+func (s *Store) needsMiddleware(ctx context.Context) bool {
+	return s.HasMiddleware() && enclosing.IsInHandler(ctx) && !s.IsInMiddleware(ctx)
+}
+
 // begin runs f in a new transaction, which calls with the function's context can join.
 func (s *Store) begin(
 	ctx context.Context, level sql.IsolationLevel, f func(ctx context.Context, tx any) error,
 ) error {
+	needsMiddleware := s.needsMiddleware(ctx)
 	own := new(enclosing.Tx)
 	ctx = own.Context(ctx, enclosing.Handler{Store: s.Instance})
 	defer own.Settle(false) // after a panic
@@ -110,7 +121,10 @@ func (s *Store) begin(
 	err := s.transactAndWake(ctx, level, func(tx any) (err error) {
 		own.Open(tx)
 		defer func() { err = own.Finish(ctx, err) }()
-		return f(ctx, tx)
+		if !needsMiddleware {
+			return f(ctx, tx)
+		}
+		return s.CallHandler(ctx, tx, func(ctx context.Context) error { return f(ctx, tx) })
 	})
 	own.Settle(err == nil)
 	return enclosing.OwnError(err)
