@@ -5,13 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"go/ast"
-	"go/importer"
 	"go/parser"
 	"go/token"
 	"go/types"
-	"io"
 	"maps"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -37,23 +34,15 @@ var loadOnce = sync.OnceValues(func() ([]*types.Package, error) {
 	return load(root + "/runtime/...")
 })
 
-// load type-checks the declarations of the public packages that match a pattern. It reads this
-// project's packages from source, and only the libraries from the compiler's output.
+// load type-checks the declarations of the public packages that match a pattern. It reads the
+// libraries from source too, because compiling the brokers' clients would take over a minute.
 func load(pattern string) ([]*types.Package, error) {
-	listed, err := listPackages("-deps", "-json=ImportPath,Dir,GoFiles,Imports,DepOnly", pattern)
-	if err != nil {
-		return nil, err
-	}
-	libraries, err := listPackages(
-		append([]string{"-export", "-json=ImportPath,Export"}, librariesOf(listed)...)...)
+	listed, err := listPackages("-deps", "-json=ImportPath,Dir,GoFiles,DepOnly", pattern)
 	if err != nil {
 		return nil, err
 	}
 
 	l := loader{files: token.NewFileSet(), listed: listed, checked: map[string]*types.Package{}}
-	l.libraries = importer.ForCompiler(l.files, "gc", func(path string) (io.ReadCloser, error) {
-		return os.Open(libraries[path].Export)
-	})
 
 	var packages []*types.Package
 	for _, path := range slices.Sorted(maps.Keys(listed)) {
@@ -75,9 +64,9 @@ func isInternal(importPath string) bool { return strings.Contains(importPath+"/"
 
 // listedPackage is what go list prints about a package.
 type listedPackage struct {
-	ImportPath, Dir, Export string
-	GoFiles, Imports        []string
-	DepOnly                 bool
+	ImportPath, Dir string
+	GoFiles         []string
+	DepOnly         bool
 }
 
 func listPackages(args ...string) (map[string]listedPackage, error) {
@@ -101,7 +90,7 @@ func goInWorkspace(args ...string) ([]byte, error) {
 	var stderr bytes.Buffer
 	cmd := exec.Command("go", args...)
 	cmd.Dir = filepath.Join("..", "..")
-	cmd.Env = append(cmd.Environ(), "GOWORK=auto")
+	cmd.Env = append(cmd.Environ(), "GOWORK=auto", "CGO_ENABLED=0")
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
@@ -110,29 +99,19 @@ func goInWorkspace(args ...string) ([]byte, error) {
 	return out, nil
 }
 
-// librariesOf returns the packages from elsewhere that this project's packages import.
-func librariesOf(listed map[string]listedPackage) []string {
-	var imported []string
-	for path, p := range listed {
-		if isOurs(path) {
-			imported = append(imported, p.Imports...)
-		}
-	}
-	slices.Sort(imported)
-	return slices.DeleteFunc(slices.Compact(imported), isOurs)
-}
-
 // loader implements types.Importer.
 type loader struct {
-	files     *token.FileSet
-	listed    map[string]listedPackage
-	checked   map[string]*types.Package
-	libraries types.Importer
+	files   *token.FileSet
+	listed  map[string]listedPackage
+	checked map[string]*types.Package
 }
 
 func (l loader) Import(path string) (*types.Package, error) {
-	if !isOurs(path) {
-		return l.libraries.Import(path)
+	if path == "unsafe" {
+		return types.Unsafe, nil
+	}
+	if _, isListed := l.listed[path]; !isListed {
+		path = "vendor/" + path // the standard library's copy
 	}
 	if pkg, ok := l.checked[path]; ok {
 		return pkg, nil
