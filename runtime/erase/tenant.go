@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -54,18 +55,13 @@ func (e *eraser) isOutsideTenant(r *candidate, owner owner) bool {
 
 // header returns one of a row's headers, or "" if the row lacks it or its headers are unreadable.
 func (r *candidate) header(name string) string {
-	if r.message != nil {
+	switch {
+	case r.message != nil:
 		return r.message.Headers[name]
+	case r.table == erasestore.Jobs:
+		return jobrows.ValuesOf(string(r.Headers))[name]
 	}
-
-	// A job's headers are one member of its column.
-	var job struct {
-		Values map[string]string `json:"values"`
-	}
-	var column any = &job.Values
-	if r.table == erasestore.Jobs {
-		column = &job
-	}
-	_ = json.Unmarshal(r.Headers, column)
-	return job.Values[name]
+	var headers map[string]string
+	_ = json.Unmarshal(r.Headers, &headers)
+	return headers[name]
 }
