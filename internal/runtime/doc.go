@@ -62,6 +62,7 @@
 //   - broker/codecs applies a service's codec for the transports.
 //   - broker/report collects the findings of a transport's check.
 //   - durability holds the topics whose events a broker would lose.
+//   - ordering defines which events and jobs are ordered together.
 //   - relayed connects the relay with publishers that deliver straight to consumers.
 //   - incoming turns received messages into events.
 //   - received keeps a message as the broker delivered it, so that a replay can read it again.

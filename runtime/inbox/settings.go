@@ -41,6 +41,9 @@ type Config struct {
 	Propagate []string
 	// Scope names the tenant's header. The events of one set all have the same tenant.
 	Scope outbox.Scope
+	// TenantKeys lists the events, such as order.placed, whose keys belong to the tenant that Scope
+	// names. A failure of any other event holds its key for all tenants.
+	TenantKeys []string
 	// Imported lists the event names, such as order.placed, that each imported service had when it
 	// was imported. If Unknown is PolicyPark, its other events are parked.
 	Imported map[string][]string

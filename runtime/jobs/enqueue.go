@@ -229,11 +229,11 @@ func (d *draft) invalid(problem error) error {
 	return &outbox.EventError{Type: d.spec.Type.String(), Err: problem}
 }
 
-// qualifier returns the text that sets the job's unique value apart from those of other tenants. A
-// scheduled job needs no tenant, because its ticks have none.
+// qualifier returns the text that sets the job's unique value apart from those of other tenants.
+// Only a unique job needs a tenant, and a scheduled one does not, because its ticks have none.
 func (d *draft) qualifier() (string, error) {
 	tenant, err := d.spec.Type.Scope.Qualifier(d.headers.Values)
-	if err != nil && d.spec.Type.Cron == "" {
+	if err != nil && d.spec.Type.Unique != "" && d.spec.Type.Cron == "" {
 		return "", d.invalid(err)
 	}
 	return tenant, nil

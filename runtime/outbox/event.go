@@ -55,8 +55,11 @@ type EventType struct {
 	// Propagate has the names, separated by spaces, of the headers that an enqueue takes from its
 	// context. All events of one enqueue must have the same names.
 	Propagate string
-	// Scope makes the tenant part of the event's derived id.
+	// Scope makes the tenant part of the event's derived id and, unless SharedKey is set, of its
+	// ordering key.
 	Scope Scope
+	// SharedKey reports that the key names something that all tenants share.
+	SharedKey bool
 }
 
 // Scope is the catalogue's statement of which header names the tenant. The zero value keeps no
