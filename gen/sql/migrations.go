@@ -157,16 +157,23 @@ func (m Migration) template(direction string) string {
 	return fmt.Sprintf("migrations/%s/%04d_%s.%s.sql.tmpl", m.Feature, m.Version, m.what, direction)
 }
 
-// schema returns the tables for sqlc: the statements that a new project's first migration has.
+// schema returns the tables for sqlc: the statements that a new project's first migration has. On
+// MySQL, columns are added directly, because sqlc cannot read the prepared statement with which a
+// migration can run twice.
 func schema(db catalogue.Database, service string) ([]byte, error) {
 	migrations, err := Migrations(db)
 	if err != nil {
 		return nil, err
 	}
 
+	f := functions(db, service, Statement{})
+	f["addColumns"] = func(table string, columns ...string) string {
+		return alter(db, table, "ADD", columns) + ";"
+	}
+
 	var all [][]byte
 	for _, m := range Fold(db, migrations) {
-		text, err := m.Up(db, service, Statement{})
+		text, err := render(db, m.template("up"), f)
 		if err != nil {
 			return nil, err
 		}

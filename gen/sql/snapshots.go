@@ -7,8 +7,7 @@ import (
 )
 
 // snapshots has, by engine and feature, the last version that a snapshot stands for. A feature
-// whose steps only add tables needs no snapshot. On MySQL, a step that adds a column does need one,
-// because sqlc cannot read the prepared statement with which that step can run twice.
+// whose steps only add tables and columns needs no snapshot.
 //
 // A released snapshot is frozen like a step, because the generator must recognise the files that
 // contain it. Later versions of its feature follow it as steps.
