@@ -102,6 +102,7 @@ var locked = map[string][]string{
 var lockedDown = map[string][]string{
 	"postgresql/inbox_2": {"inbox_attempt", "inbox_dead"},
 	"postgresql/inbox_3": {"inbox_hold", "inbox_horizon"},
+	"postgresql/inbox_5": {"inbox_dead", "inbox_backoff"},
 }
 
 // Locks returns the statements to run before Up and before Down, in the same transaction, so that

@@ -68,7 +68,7 @@ var imports = []struct {
 		private + "/handlertx", private + "/waits"}},
 	{"runtime/outbox/storage", []string{uuid}},
 	{"runtime/outbox/internal/ledger", []string{store + "/eventstore", private + "/waits",
-		private + "/relayed", private + "/sizing"}},
+		private + "/relayed", private + "/sizing", private + "/ordering"}},
 	{"runtime/outbox", []string{uuid, private, public + "/payload", public + "/metrics",
 		public + "/outbox", public + "/tracing"}},
 	{"runtime/inbox", []string{uuid, private, public + "/payload", public + "/metrics",
@@ -103,6 +103,7 @@ var imports = []struct {
 	{"internal/runtime/store/tables", nil}, // the generator imports it too
 	{"internal/runtime/enclosing", []string{uuid}},
 	{"internal/runtime/waits", nil},
+	{"internal/runtime/ordering", nil},
 	{"internal/runtime/sizing", nil},
 	{"internal/runtime/metric", []string{public + "/metrics"}},
 	{"internal/runtime", []string{uuid, public, private}},

@@ -12,7 +12,7 @@ import (
 // and those below. An entry also covers the packages in its directory, unless they have their own.
 var layers = []struct{ name, public, private string }{
 	{"base", `payload metrics tracing health outbox/storage`,
-		`. store/eventstore store/jobstore store/keystore store/reconcilestore store/tables
+		`. ordering store/eventstore store/jobstore store/keystore store/reconcilestore store/tables
 		store/postgres/pgcatalog store/postgres/replication`},
 	{"producer", `outbox inbox/inboxstore adapter cloudevents reconcile store`,
 		`store incoming received presence delivery`},

@@ -30,9 +30,13 @@ func (i *engine) configureStored() {
 	i.forStored = waiting.Config{
 		MaxAttempts: c.MaxAttempts, Set: c.Set, HoldsKeys: c.HoldsKeys(),
 		IgnoresUnknown: c.Unknown == PolicyIgnore, ParksUnknown: c.Unknown == PolicyPark,
+		HasSeveralTopics: len(c.Topics) > 1,
 		NewReader: func() incoming.Reader {
 			return incoming.New(c.Topics, c.Formats, c.Catalogue.Types)
 		},
+	}
+	if len(c.TenantKeys) > 0 {
+		i.forStored.KeyTenant = c.KeyTenant
 	}
 }
 

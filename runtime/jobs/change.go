@@ -114,8 +114,14 @@ func ReplaceTx(
 	if err := c.lockKeys(ctx, d); err != nil {
 		return Ref{}, err
 	}
+	lockedFor := d.job.KeyTenant
 	if err := c.withdraw(ctx, target, d, o.headers.Values); err != nil {
 		return Ref{}, err
+	}
+	if d.job.KeyTenant != lockedFor { // it has inherited the tenant of the job that it replaces
+		if err := c.lockKeys(ctx, d); err != nil {
+			return Ref{}, err
+		}
 	}
 	return c.enqueue(ctx, d)
 }
@@ -166,7 +172,7 @@ func (d *draft) inherit(values, given map[string]string) error {
 	if err := d.headers.validate(); err != nil {
 		return d.invalid(err)
 	}
-	d.job.Headers = d.headers.encode()
+	d.job.Headers, d.job.KeyTenant = d.headers.encode(), d.spec.Type.keyTenant(d.headers.Values)
 	return nil
 }
 

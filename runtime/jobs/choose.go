@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 )
 
@@ -71,16 +72,17 @@ func (c *choice) choose(ctx context.Context) (seqs []int64, blocked bool, err er
 // blockSuccessors marks the candidates that follow another candidate in their key. Two of them can
 // both seem to be first, if the earlier job was replayed or committed between the claim's reads.
 func (c *choice) blockSuccessors() {
-	first := map[string]int64{}
+	byKey := map[string][]jobstore.Ref{}
 	for _, j := range c.found {
-		if seq, known := first[j.Key]; !known || j.Seq < seq {
-			first[j.Key] = j.Seq
+		if j.Key != "" {
+			byKey[j.Key] = append(byKey[j.Key], j.Ref)
 		}
 	}
 	for i, j := range c.found {
-		if j.Key != "" && j.Seq != first[j.Key] {
-			c.found[i].Blocked = true
+		precedes := func(other jobstore.Ref) bool {
+			return other.Seq < j.Seq && ordering.Overlap(other.KeyTenant, j.KeyTenant)
 		}
+		c.found[i].Blocked = j.Blocked || slices.ContainsFunc(byKey[j.Key], precedes)
 	}
 }
 

@@ -20,7 +20,7 @@ func (q *changingQueue) Candidates(context.Context, jobstore.Claim) ([]jobstore.
 	return page, nil
 }
 
-func (*changingQueue) Heads(context.Context, string, []string) ([]jobstore.Ref, error) {
+func (*changingQueue) Heads(context.Context, string, []jobstore.Ref) ([]jobstore.Ref, error) {
 	return nil, nil
 }
 

@@ -256,7 +256,7 @@ func (o options) encode(spec Spec, args Args) (j jobstore.NewJob, err error) {
 	}
 	j.Queue, j.Type, j.Version, j.Key = t.Queue, t.Name, t.Version, spec.Key
 	j.Priority, j.Retention = cmp.Or(o.headers.Priority, priorityOf(t)), max(o.retain, t.Retention)
-	j.Headers = o.headers.encode()
+	j.Headers, j.KeyTenant = o.headers.encode(), t.keyTenant(o.headers.Values)
 	if j.Payload, err = marshal(args); err == nil && j.ID == uuid.Nil {
 		j.ID, err = uuid.NewV7()
 	}

@@ -5,17 +5,18 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 )
 
 // lockKeys keeps the jobs of each key in the order of their commits, on an engine that needs a lock
 // for that. It must precede the search for a twin, whose result depends on the key's last job.
 func (c caller) lockKeys(ctx context.Context, drafts ...*draft) error {
-	var keys []jobstore.Key
+	var keys []ordering.Key
 	for _, d := range drafts {
 		if d.job.Key != "" {
-			keys = append(keys, jobstore.Key{Queue: d.job.Queue, Key: d.job.Key})
+			keys = append(keys,
+				ordering.Key{Tenant: d.job.KeyTenant, Topic: d.job.Queue, Text: d.job.Key})
 		}
 	}
 	if len(keys) == 0 {

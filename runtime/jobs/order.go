@@ -76,12 +76,7 @@ func releaseHeads(
 	if len(jobs) == 0 {
 		return nil, nil
 	}
-	keys := make([]string, len(jobs))
-	for i, j := range jobs {
-		keys[i] = j.Key
-	}
-	slices.Sort(keys)
-	heads, err := s.Heads(ctx, queue, slices.Compact(keys))
+	heads, err := s.Heads(ctx, queue, jobs)
 	if err != nil {
 		return nil, err
 	}

@@ -186,7 +186,7 @@ func (o *offer) searchSnapshot(ctx context.Context) error {
 // choose sets o.twin to the first of the jobs that covers the new one.
 func (o *offer) choose(ctx context.Context, e jobstore.Editor, twins ...*record) error {
 	j := &record{
-		meta: o.headers, Seq: math.MaxInt64, Key: o.job.Key,
+		meta: o.headers, Seq: math.MaxInt64, Key: o.job.Key, KeyTenant: o.job.KeyTenant,
 		Queue: o.job.Queue, Type: o.job.Type, UniqueWhile: o.job.UniqueWhile,
 	}
 	// A runner can finish a long search, unless the job must not become a standby.

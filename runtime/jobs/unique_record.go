@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -96,7 +97,11 @@ func (r *record) live() bool {
 func (r *record) replaceable() bool { return !r.done() && !r.meta.Request }
 
 func (r *record) sharesKey(other *record) bool {
-	return r.Key != "" && r.Key == other.Key && r.Queue == other.Queue
+	return r.order().IsOrderedWith(other.order())
+}
+
+func (r *record) order() ordering.Key {
+	return ordering.Key{Tenant: r.KeyTenant, Topic: r.Queue, Text: r.Key}
 }
 
 // while returns how long the job is unique, also if it is a shadow.
@@ -175,7 +180,7 @@ func (u rule) covers(ctx context.Context, twin, j *record) (_ bool, err error) {
 	}
 	// A job between the two may undo the first one's work.
 	scan := jobstore.KeyScan{
-		Queue: j.Queue, Key: j.Key, After: min(twin.Seq, j.Seq),
+		Queue: j.Queue, Key: j.Key, KeyTenant: j.KeyTenant, After: min(twin.Seq, j.Seq),
 		ExceptPriority: standbyPriority(j.meta.Unique), Bounded: u.bounded,
 	}
 	if j.while() == whileUnfinished && !j.meta.SetsState {

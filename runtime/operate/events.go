@@ -129,6 +129,7 @@ func (r *replay) selectAll(ctx context.Context) (events []retained, err error) {
 		policy := eventstore.Policy{
 			Strict:        t.Ordering == outbox.OrderingStrict,
 			Unordered:     known && t.Ordering == outbox.OrderingNone && e.Key != "",
+			Scope:         t.KeyHeader(),
 			MaxAttempts:   int32(t.Retry.MaxAttempts),
 			MinRetryDelay: t.Retry.MinDelay, MaxRetryDelay: t.Retry.MaxDelay,
 			Wire:   eventstore.Wire(t.Wire),

@@ -113,10 +113,20 @@ func (t EventType) policy(key string) eventstore.Policy {
 	return eventstore.Policy{
 		Strict:        t.Ordering == OrderingStrict,
 		Unordered:     t.Ordering == OrderingNone && key != "",
+		Scope:         t.KeyHeader(),
 		MaxAttempts:   int32(t.Retry.MaxAttempts),
 		MinRetryDelay: t.Retry.MinDelay, MaxRetryDelay: t.Retry.MaxDelay,
 		Wire: eventstore.Wire(t.Wire), Schema: eventstore.RegisteredSchema(t.Schema),
 	}
+}
+
+// KeyHeader returns the name of the header with the tenant to whom an event's key belongs. It
+// returns "" if the events have no order, or if tenants share their keys.
+func (t EventType) KeyHeader() string {
+	if t.SharedKey || t.Ordering == OrderingNone {
+		return ""
+	}
+	return t.Scope.Header
 }
 
 // String returns the versioned name, such as order.placed@1.

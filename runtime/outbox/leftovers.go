@@ -24,6 +24,7 @@ type leftovers struct {
 const (
 	recountInterval = time.Minute     // while there are copies
 	recountTimeout  = 5 * time.Minute // a count reads the whole backlog
+	copiesPage      = 256             // of other tenants and topics, which a search passes
 )
 
 // CheckOvertaking implements relayed.Event.
@@ -36,19 +37,35 @@ func (p publication) CheckOvertaking(ctx context.Context) error {
 	if err != nil || len(consumers) == 0 {
 		return Unreachable(err)
 	}
-	keys := make([]eventstore.KeyRead, len(consumers))
-	for i, consumer := range consumers {
-		keys[i] = eventstore.KeyRead{
-			Shard: p.item.Shard, Key: relayed.CopyKey(p.item.Key, consumer),
-			To: math.MaxInt64, Limit: 1,
+	for _, consumer := range consumers {
+		switch topic, err := p.findEarlierCopy(ctx, consumer); {
+		case err != nil:
+			return Unreachable(err)
+		case topic != "":
+			err = fmt.Errorf("outbox: waiting for earlier events of %s", topic)
+			return RetryAfter(Held(err), p.config.MinRetryDelay)
 		}
 	}
-	r, err := p.store.ReadKeys(ctx, eventstore.ReadKeysParams{Keys: keys})
-	if err != nil || len(r.Items) == 0 {
-		return Unreachable(err)
+	return nil
+}
+
+// findEarlierCopy returns the topic of a consumer's copy that the event must follow, or "".
+func (p publication) findEarlierCopy(ctx context.Context, consumer string) (string, error) {
+	key := p.item.Order()
+	key.Topic, key.Text = relayed.CopyTopic(key.Topic, consumer), relayed.CopyKey(key.Text, consumer)
+	follows := func(i eventstore.Item) bool { return i.Order().IsOrderedWith(key) }
+
+	read := eventstore.KeyRead{Shard: p.item.Shard, Key: key.Text, To: math.MaxInt64, Limit: 1}
+	for {
+		r, err := p.store.ReadKeys(ctx, eventstore.ReadKeysParams{Keys: []eventstore.KeyRead{read}})
+		if slices.ContainsFunc(r.Items, follows) {
+			return key.Topic, nil
+		}
+		if err != nil || len(r.Items) < read.Limit {
+			return "", err
+		}
+		read.From, read.Limit = r.Items[len(r.Items)-1].Seq+1, copiesPage
 	}
-	err = fmt.Errorf("outbox: waiting for earlier events of %s", r.Items[0].Topic)
-	return RetryAfter(Held(err), p.config.MinRetryDelay)
 }
 
 // consumersWithCopies returns the consumers that may have copies in the event's shard.

@@ -172,6 +172,8 @@ func (w worker) publishOrAwaitCapacity(
 		release := w.awaitCapacity(wait, a, turn)
 		if wait.Err() == nil && w.mayPublish(ctx) {
 			outcome = w.publishOne(ctx, e, offers)
+		} else {
+			outcome.IsCrowded = true
 		}
 		release()
 	}

@@ -16,7 +16,7 @@ func CauseOf(err error, engine fault.Engine) fault.Cause {
 	switch {
 	case err == nil, errors.Is(err, ErrPermanent), isKnown && known.cause == fault.Own:
 		return fault.Own
-	case errors.Is(err, ErrReadOnly), errors.Is(err, ErrUnreachable):
+	case errors.Is(err, ErrReadOnly), errors.Is(err, ErrUnreachable), errors.Is(err, ErrKeyLocked):
 		return fault.Server
 	case errors.Is(err, ErrSilent):
 		return fault.Ambiguous

@@ -1,6 +1,7 @@
 package servicetest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -31,9 +33,6 @@ type receipt struct {
 	consumer string
 	message  int
 }
-
-// lane is the scope of a consumer's order, as on every broker.
-type lane struct{ topic, key string }
 
 func (b *broker) forgetAcknowledgements() {
 	for _, r := range b.recent {
@@ -79,26 +78,23 @@ func (r *run) injectIntoConsumers(handlers binding.Set) (stop func()) {
 }
 
 // deliver tries each unacknowledged message once, and reports whether there was any. Only another
-// version of the same event may pass a failed message of its topic and key.
+// version of the same event may pass a failed message of its tenant, topic and key.
 func (r *run) deliver(ctx context.Context, handlers binding.Set) (tried bool) {
 	for _, c := range handlers.Consumers {
 		if !c.Handled {
 			continue
 		}
-		topics, failed := c.Inbox.Config().Topics, map[lane]*outbox.Message{}
+		config, unfinished := c.Inbox.Config(), unfinishedMessages{}
 		for n, m := range r.broker.messages {
-			at, in := receipt{c.Name, n}, lane{m.Topic, m.Key}
-			first := failed[in]
-			isHeld := first != nil &&
-				(first.ID != m.ID || relayed.TimesOf(first.Headers,
-					first.CreatedAt).Overtook(relayed.TimesOf(m.Headers, m.CreatedAt)))
-			if r.broker.done[at] || isHeld || len(topics) > 0 && !slices.Contains(topics, m.Topic) {
+			isWanted := len(config.Topics) == 0 || slices.Contains(config.Topics, m.Topic)
+			at := receipt{c.Name, n}
+			if r.broker.done[at] || !isWanted {
 				continue
 			}
-			if _, isSnoozed := r.broker.snoozed[at]; isSnoozed || r.broker.holding[at] {
-				if m.Key != "" {
-					failed[in] = &m
-				}
+			key := ordering.Key{Tenant: config.KeyTenant(&m), Topic: m.Topic, Text: m.Key}
+			_, isSnoozed := r.broker.snoozed[at]
+			if isSnoozed || r.broker.holding[at] || unfinished.holdBack(key, &m) {
+				unfinished.add(key, &m)
 				continue
 			}
 
@@ -106,12 +102,33 @@ func (r *run) deliver(ctx context.Context, handlers binding.Set) (tried bool) {
 				return true
 			}
 			tried = true
-			if err := r.handle(ctx, c, at); err != nil && m.Key != "" {
-				failed[in] = &m
+			if err := r.handle(ctx, c, at); err != nil {
+				unfinished.add(key, &m)
 			}
 		}
 	}
 	return tried
+}
+
+// unfinishedMessages has a consumer's first unfinished message of each tenant and topic, by key.
+type unfinishedMessages map[string]map[ordering.Key]*outbox.Message
+
+func (u unfinishedMessages) add(key ordering.Key, m *outbox.Message) {
+	if u[key.Text] == nil {
+		u[key.Text] = map[ordering.Key]*outbox.Message{}
+	}
+	u[key.Text][key] = cmp.Or(u[key.Text][key], m)
+}
+
+// holdBack reports whether m must wait for one of the messages.
+func (u unfinishedMessages) holdBack(key ordering.Key, m *outbox.Message) bool {
+	for other, first := range u[key.Text] {
+		if other.IsOrderedWith(key) && (first.ID != m.ID || relayed.TimesOf(first.Headers,
+			first.CreatedAt).Overtook(relayed.TimesOf(m.Headers, m.CreatedAt))) {
+			return true
+		}
+	}
+	return false
 }
 
 func (r *run) handle(ctx context.Context, c binding.Consumer, at receipt) error {

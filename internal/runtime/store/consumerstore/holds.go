@@ -3,6 +3,7 @@ package consumerstore
 import (
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -16,6 +17,17 @@ type Hold struct {
 	Head     int64      // the Number of the first message
 	Failures int        // of the first message, for the backoff
 	Due      bool       // the time for a retry has come
+	// Next is not stored. It is the backoff of the first message of the page that was read last.
+	Next Backoff
+}
+
+// Backoff postpones a message, and those of its hold that are ordered behind it.
+type Backoff struct {
+	Head      int64 // the Number of the message
+	Failures  int
+	Remaining time.Duration // until it is due
+
+	Topic, KeyTenant string // of the message; only a read sets them
 }
 
 // SaveHoldParams are the parameters of Store.SaveHold.
@@ -31,6 +43,10 @@ type SaveHoldResult struct{}
 type ReadHeldParams struct {
 	Hold       Hold
 	Topic, Key string // the parts of Hold.Key; an empty Topic matches all
+	// KeyTenant leaves out the messages of other tenants, unless it is empty.
+	KeyTenant string
+	// Passed leaves out the messages that have exactly one of these tenants and topics.
+	Passed     []ordering.Key
 	Limit      int
 	MaxPayload int // larger payloads are left out
 }
@@ -44,6 +60,8 @@ type ChangeHeldParams struct {
 	Add    []inboxstore.DeadMessage
 	Failed []inboxstore.DeadMessage // their Attempts and Error are saved, if they are still waiting
 	Delete []int64                  // by Number, unless they have been parked
+	// DeleteBackoffs has the Numbers of messages that no longer wait.
+	DeleteBackoffs []int64
 	// Waited is how long the first of Add has waited already, which its DiedAt includes.
 	Waited time.Duration
 	// Lock is the Number of any stored message, which is locked. This needs no hold.

@@ -72,6 +72,11 @@ type Operations interface {
 	ReadStates(context.Context, any, WaitingMessagesParams) (ReadHeldResult, error)
 	// ReadAttemptsIn is ReadAttempts within a transaction.
 	ReadAttemptsIn(context.Context, any, ReadAttemptsParams) (ReadAttemptsResult, error)
+	// ReadBackoffs returns those backoffs of a hold whose messages still block their key. If tx is
+	// nil, it reads on the pool.
+	ReadBackoffs(ctx context.Context, tx any, h Hold) ([]Backoff, error)
+	// SaveBackoff adds or replaces a backoff of a hold that tx has locked.
+	SaveBackoff(ctx context.Context, tx any, h Hold, b Backoff) error
 	// ListHolds returns the ID and Due of a consumer's holds, earliest retry first.
 	ListHolds(context.Context, ListHoldsParams) (ListHoldsResult, error)
 	// ListResolvedHeads returns the heads that are parked or gone, of holds that are not due.

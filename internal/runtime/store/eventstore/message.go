@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -38,6 +39,8 @@ type Item struct {
 	// NotDue reports that the next attempt is in the future, or that the event is a blocking dead
 	// letter.
 	NotDue bool
+	// HasFailed reports that the row has an error, which tells a retry from a chosen delay.
+	HasFailed bool
 	// Policy is the policy with which the event was enqueued.
 	Policy Policy
 	// Unreadable is the reason why the row could not be read as an event, or nil. The relay makes
@@ -67,6 +70,13 @@ func (i *Item) OrderingKey() string {
 		return ""
 	}
 	return i.Key
+}
+
+// Order returns the identity of the events that this one is ordered with.
+func (i *Item) Order() ordering.Key {
+	return ordering.Key{
+		Tenant: ordering.Tenant(i.Policy.Scope, i.Headers), Topic: i.Topic, Text: i.OrderingKey(),
+	}
 }
 
 // LogValue returns the same as Message.LogValue.

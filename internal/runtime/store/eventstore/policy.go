@@ -18,6 +18,9 @@ type Policy struct {
 	Strict bool
 	// Unordered means that the key only selects the broker's partition.
 	Unordered bool
+	// Scope names the header with the tenant to whom the key belongs. It is empty if the key belongs
+	// to all tenants, and for the events of release 0.9.
+	Scope string
 	// MaxAttempts is the number of rejections after which the relay gives up, or -1 for no limit.
 	MaxAttempts int32
 	// MinRetryDelay and MaxRetryDelay bound the delay before the next attempt.
@@ -37,6 +40,7 @@ const (
 	policyStrict    = "strict"
 	policyUnordered = "unordered"
 	policyDiscarded = "discarded"
+	policyScope     = "scope="
 	policyAttempts  = "attempts="
 	policyDelay     = "delay="
 	policyRange     = ".."
@@ -60,6 +64,9 @@ func (p Policy) String() string {
 	}
 	if p.Unordered {
 		words = append(words, policyUnordered)
+	}
+	if p.Scope != "" {
+		words = append(words, policyScope+p.Scope)
 	}
 	if p.Discarded {
 		words = append(words, policyDiscarded)
@@ -102,6 +109,8 @@ func ParsePolicy(s string) (p Policy, err error) {
 			p.Schema.Framing = word[len(policyFraming):]
 		case strings.HasPrefix(word, policyWire):
 			p.Wire, err = parseWire(word[len(policyWire):])
+		case strings.HasPrefix(word, policyScope):
+			p.Scope = word[len(policyScope):]
 		case word == policyStrict:
 			p.Strict = true
 		case word == policyUnordered:

@@ -1,6 +1,9 @@
 package eventstore
 
 import (
+	"encoding/json"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -22,4 +25,22 @@ func IsOrdered(r *storage.Row) bool {
 	}
 	policy, _ := ParsePolicy(r.Policy) // Encode has written it
 	return !policy.Unordered
+}
+
+// OrderingKeys returns the identities of those rows for which IsOrdered is true.
+func OrderingKeys(rows []storage.Row) (keys []ordering.Key) {
+	for n := range rows {
+		r := &rows[n]
+		if !IsOrdered(r) {
+			continue
+		}
+		key := ordering.Key{Topic: r.Topic, Text: r.Key}
+		if policy, _ := ParsePolicy(r.Policy); policy.Scope != "" {
+			var headers map[string]string
+			_ = json.Unmarshal(r.Headers, &headers) // a row may have none
+			key.Tenant = ordering.Tenant(policy.Scope, headers)
+		}
+		keys = append(keys, key)
+	}
+	return keys
 }

@@ -89,6 +89,7 @@ type Range struct {
 // KeyScan selects a key's jobs after a seq, except those of one priority or type.
 type KeyScan struct {
 	Queue, Key     string
+	KeyTenant      string // the jobs of other tenants are left out; see ordering.Key
 	After          int64
 	ExceptPriority int
 	ExceptType     string

@@ -6,6 +6,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -82,9 +83,9 @@ type Statements interface {
 	// Seeker returns the statements that speed up ordered claims.
 	Seeker() Seeker
 	Now(ctx context.Context) (time.Time, error)
-	// LockKeys precedes an enqueue. On an engine that cannot order jobs at the commit, it makes
-	// other enqueuers of the keys wait until the transaction ends.
-	LockKeys(ctx context.Context, keys []Key) error
+	// LockKeys precedes an enqueue. On an engine that needs locks to order the jobs of a key, it
+	// takes them, or has them taken just before the commit.
+	LockKeys(ctx context.Context, keys []ordering.Key) error
 	// Insert adds a job, and returns false if its id or unique key exists.
 	Insert(ctx context.Context, j NewJob) (bool, error)
 
@@ -95,9 +96,10 @@ type Statements interface {
 	Candidates(ctx context.Context, c Claim) ([]Candidate, error)
 	// Start claims candidates.
 	Start(ctx context.Context, c Claim, seqs []int64) ([]Claimed, error)
-	// Heads returns each key's first blocked job, unless a job of the key is running or an earlier
-	// one is ready or has a Hold in force.
-	Heads(ctx context.Context, queue string, keys []string) ([]Ref, error)
+	// Heads returns the blocked jobs that may have been waiting for the given ones, and that nothing
+	// holds back now. A job is held back if one that it is ordered with is running, or if an earlier
+	// one is ready, blocked or has a Hold in force.
+	Heads(ctx context.Context, queue string, after []Ref) ([]Ref, error)
 	// Due returns jobs whose AvailableAt is at most s.Ahead from now.
 	Due(ctx context.Context, s Scan) ([]Ref, error)
 

@@ -1,12 +1,13 @@
 package jobstore
 
-import "context"
+import (
+	"context"
 
-// Key identifies the jobs that run in order.
-type Key struct{ Queue, Key string }
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
+)
 
 // LockKeys implements Statements for an engine that orders a key's jobs without a lock.
-func (Base) LockKeys(context.Context, []Key) error { return nil }
+func (Base) LockKeys(context.Context, []ordering.Key) error { return nil }
 
 // PruneKeyLocks implements DB for such an engine.
 func (Base) PruneKeyLocks(context.Context) error { return nil }

@@ -26,6 +26,7 @@ func (s State) Unfinished() bool { return s == Ready || s == Running || s == Blo
 type NewJob struct {
 	ID                storage.ID
 	Queue, Type, Key  string
+	KeyTenant         string // see ordering.Key
 	Version, Priority int
 	Unique            storage.ID // zero for none
 	UniqueWhile       string     // pending, unfinished, period, shadow or ""
@@ -39,7 +40,8 @@ type NewJob struct {
 type Ref struct {
 	Seq, Fence int64
 	Key        string
-	Outcome    State // of an ended job: Done or Dead
+	KeyTenant  string // see ordering.Key; a claim leaves it out
+	Outcome    State  // of an ended job: Done or Dead
 }
 
 // Position is a place among the ready jobs of one queue and priority.

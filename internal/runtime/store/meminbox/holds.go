@@ -51,3 +51,13 @@ func (*Store) RetryWaitingMessages(
 ) (consumerstore.WaitingMessagesResult, error) {
 	return consumerstore.WaitingMessagesResult{}, denied{}
 }
+
+func (*Store) ReadBackoffs(
+	context.Context, any, consumerstore.Hold,
+) ([]consumerstore.Backoff, error) {
+	return nil, denied{}
+}
+
+func (*Store) SaveBackoff(context.Context, any, consumerstore.Hold, consumerstore.Backoff) error {
+	return denied{}
+}

@@ -126,6 +126,7 @@ func (s *Store) CountBacklog(
 func (r *memRow) item() eventstore.Item {
 	i := r.Item
 	i.NotDue = r.due.After(time.Now()) || !r.diedAt.IsZero()
+	i.HasFailed = r.lastError != ""
 	return i
 }
 

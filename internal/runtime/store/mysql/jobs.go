@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/convert"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/innodb"
@@ -54,8 +55,8 @@ func (d jobDB) Check(ctx context.Context) error {
 
 func (d jobDB) on(conn innodb.Querier) jobstore.Statements { return d.s.jobsIn(conn) }
 
-func (q jobQueries) LockKeys(ctx context.Context, keys []jobstore.Key) error {
-	return q.s.failed("jobs: enqueue", q.db.conn.LockJobKeys(ctx, keys))
+func (q jobQueries) LockKeys(ctx context.Context, keys []ordering.Key) error {
+	return q.s.failed("jobs: enqueue", q.s.server.OrderJobs(ctx, q.db.conn.Querier, keys))
 }
 
 func (d jobDB) PruneKeyLocks(ctx context.Context) error {

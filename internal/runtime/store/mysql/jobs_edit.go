@@ -27,7 +27,10 @@ func (d jobDB) Overflow(ctx context.Context, read jobstore.Read) error {
 }
 
 func (q jobQueries) Guard(ctx context.Context, lock int) (jobstore.Guard, error) {
-	g := jobstore.Guard{Locked: true, Snapshot: innodb.MayHaveSnapshot(q.conn), ConflictLocks: true}
+	g := jobstore.Guard{
+		Locked: true, Snapshot: innodb.MayHaveSnapshot(q.conn), ConflictLocks: true,
+		PlacesAtCommit: q.s.server.PlacesJobsAtCommit(q.conn),
+	}
 	if lock == 0 {
 		return g, nil
 	}
@@ -96,7 +99,8 @@ func (q jobQueries) InsertMany(ctx context.Context, all []jobstore.NewJob) error
 	db := queries.New(joined, q.s.sql)
 	for _, j := range all {
 		p := queries.InsertJobsParams{
-			ID: j.ID, Queue: j.Queue, Type: j.Type, Version: int64(j.Version), Key: j.Key,
+			ID: j.ID, Queue: j.Queue, Type: j.Type, Version: int64(j.Version),
+			Key: j.Key, KeyTenant: j.KeyTenant,
 			Priority: int64(j.Priority), UniqueKey: j.Unique, UniqueWhile: j.UniqueWhile,
 			Payload: j.Payload, Headers: j.Headers, RetentionUs: j.Retention.Microseconds(),
 			DueAt: j.At.UnixMicro(), DelayUs: j.Delay.Microseconds(),

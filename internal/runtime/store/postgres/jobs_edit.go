@@ -53,10 +53,11 @@ func (q jobQueries) InsertMany(ctx context.Context, all []jobstore.NewJob) error
 	return q.s.failed("jobs: enqueue", q.db.InsertJobs(ctx, queries.InsertJobsParams{
 		Queue: j.Queue, Type: j.Type, Version: j.Version, Priority: j.Priority,
 		RetentionUs: j.RetentionUs, DueAt: j.DueAt, DelayUs: j.DelayUs,
-		Ids:      convert.Map(all, func(j jobstore.NewJob) string { return j.ID.String() }),
-		Keys:     convert.Map(all, func(j jobstore.NewJob) string { return j.Key }),
-		Payloads: convert.Map(all, func(j jobstore.NewJob) []byte { return j.Payload }),
-		Headers:  convert.Map(all, func(j jobstore.NewJob) string { return j.Headers }),
+		Ids:        convert.Map(all, func(j jobstore.NewJob) string { return j.ID.String() }),
+		Keys:       convert.Map(all, func(j jobstore.NewJob) string { return j.Key }),
+		KeyTenants: convert.Map(all, func(j jobstore.NewJob) string { return j.KeyTenant }),
+		Payloads:   convert.Map(all, func(j jobstore.NewJob) []byte { return j.Payload }),
+		Headers:    convert.Map(all, func(j jobstore.NewJob) string { return j.Headers }),
 	}))
 }
 

@@ -25,6 +25,7 @@ type AddDeadMessageParams struct {
 	LastError   string
 	Blocking    bool
 	ReplayID    storage.ID // zero for none
+	KeyTenant   string
 }
 
 type AddWaitingMessageParams = AddDeadMessageParams
@@ -402,6 +403,7 @@ type FindJobHolderRow struct {
 	Seq         int64
 	Fence       int64
 	Key         string
+	KeyTenant   string
 	Outcome     string
 	ID          storage.ID
 	Queue       string
@@ -499,6 +501,7 @@ type GetJobsRow struct {
 	Seq         int64
 	Fence       int64
 	Key         string
+	KeyTenant   string
 	Outcome     string
 	ID          storage.ID
 	Queue       string
@@ -579,6 +582,7 @@ type InsertJobParams struct {
 	Version     int
 	Priority    int
 	Key         string
+	KeyTenant   string
 	UniqueKey   storage.ID // zero for none
 	UniqueWhile string
 	Payload     []byte
@@ -651,6 +655,19 @@ type ListAttemptsRow struct {
 	AgeUs    int64
 }
 
+type ListBackoffsParams struct {
+	Consumer string
+	Hold     storage.ID
+}
+
+type ListBackoffsRow struct {
+	Head        int64
+	Failures    int
+	RemainingUs int64
+	Topic       string
+	KeyTenant   string
+}
+
 type ListDeadMessagesParams struct {
 	MaxPayload   int64
 	After        int64
@@ -692,6 +709,7 @@ type ListDeadMessagesRow struct {
 	Replaying   bool
 	Replays     int
 	ReplayID    storage.ID
+	KeyTenant   string // only on PostgreSQL and MySQL
 }
 
 type ListDueJobsParams struct {
@@ -703,10 +721,11 @@ type ListDueJobsParams struct {
 }
 
 type ListDueJobsRow struct {
-	Seq     int64
-	Fence   int64
-	Key     string
-	Outcome string
+	Seq       int64
+	Fence     int64
+	Key       string
+	KeyTenant string
+	Outcome   string
 }
 
 type ListDueKeysParams struct {
@@ -747,6 +766,7 @@ type ListEnqueuedRow struct {
 	Attempts    int
 	Interrupted bool
 	NotDue      bool
+	Failed      bool
 	CreatedAt   time.Time
 	Policy      string
 }
@@ -769,6 +789,8 @@ type ListHeldByKeyParams struct {
 	Head       int64
 	Consumer   string
 	Topic      string
+	KeyTenant  string
+	Passed     string
 	Count      int
 }
 
@@ -797,6 +819,7 @@ type ListJobCandidatesRow struct {
 	Seq         int64
 	Fence       int64
 	Key         string
+	KeyTenant   string
 	Outcome     string
 	Blocked     bool
 	AvailableAt time.Time
@@ -813,7 +836,14 @@ type ListJobHeadsParams struct {
 	Keys  []string
 }
 
-type ListJobHeadsRow = ListDueJobsRow
+type ListJobHeadsRow struct {
+	Seq       int64
+	Fence     int64
+	Key       string
+	KeyTenant string
+	Outcome   string
+	Held      bool
+}
 
 type ListJobHoldsParams struct {
 	Queue string
@@ -919,6 +949,15 @@ type ListStartableJobsParams struct {
 
 type ListStartableJobsRow = FindLastReadyJobRow
 
+type ListTenantJobHeadsParams struct {
+	Key       string
+	Queue     string
+	KeyTenant string
+	Count     int
+}
+
+type ListTenantJobHeadsRow = ListDueJobsRow
+
 type ListUnreachableRow = ListProcessesRow
 
 type ListWaitingMessagesParams struct {
@@ -997,12 +1036,13 @@ type NameStoreParams struct {
 }
 
 type NextJobOfKeyParams struct {
-	Key      string
-	Queue    string
-	After    int64
-	Priority int
-	Type     string
-	Bounded  bool
+	Key       string
+	Queue     string
+	After     int64
+	KeyTenant string
+	Priority  int
+	Type      string
+	Bounded   bool
 }
 
 type OwnedShardsRow struct {
@@ -1190,6 +1230,14 @@ type RewriteActionParams struct {
 	Reason    string
 	Selection string
 	ID        storage.ID
+}
+
+type SaveBackoffParams struct {
+	Head     int64
+	Consumer string
+	Hold     storage.ID
+	Failures int
+	DelayUs  int64
 }
 
 type SaveJobParams struct {

@@ -30,7 +30,7 @@ func deadRowOf(d *inboxstore.DeadMessage) query.AddDeadMessageParams {
 		Payload: append([]byte{}, d.Payload...), ContentType: eventstore.Text(d.ContentType),
 		Headers: encodeHeaders(d.Headers), CausationID: d.CausationID,
 		CreatedAt: d.CreatedAt, Attempts: int(d.Attempts), LastError: d.Error,
-		Blocking: d.Blocking, ReplayID: d.ReplayID,
+		Blocking: d.Blocking, ReplayID: d.ReplayID, KeyTenant: d.KeyTenant,
 	}
 }
 
@@ -40,7 +40,7 @@ func deadMessageOf(r *query.ListDeadMessagesRow) inboxstore.DeadMessage {
 		ID: r.EventID, Type: r.Type, Version: int32(r.Version), Source: r.Source,
 		Topic: r.Topic, Key: r.Key, Payload: r.Payload, ContentType: r.ContentType,
 		Headers: headers, CausationID: r.CausationID, CreatedAt: r.CreatedAt,
-		ReplayID: r.ReplayID, Number: r.Number, Consumer: r.Consumer,
+		ReplayID: r.ReplayID, Number: r.Number, Consumer: r.Consumer, KeyTenant: r.KeyTenant,
 		Attempts: int32(r.Attempts), Error: r.LastError,
 		DiedAt: r.DiedAt, Blocking: r.Blocking,
 		Replaying: r.Replaying, Replays: int32(r.Replays),

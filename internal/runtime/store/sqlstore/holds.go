@@ -76,7 +76,7 @@ func (s inbox) ReadHeld(
 
 	rows, err := db.ListHeldByKey(ctx, query.ListHeldByKeyParams{
 		Consumer: h.Consumer, Topic: p.Topic, Key: p.Key, Head: h.Head, Count: p.Limit,
-		MaxPayload: int64(p.MaxPayload),
+		KeyTenant: p.KeyTenant, Passed: passedLines(p.Passed), MaxPayload: int64(p.MaxPayload),
 	})
 	return consumerstore.ReadHeldResult{Messages: convert.Map(rows, deadMessageOf)},
 		s.failed("inbox: read waiting messages", err)
@@ -116,6 +116,9 @@ func (s inbox) ChangeHeld(
 	}
 	if len(p.Delete) > 0 {
 		err = db.DeleteHeldMessages(ctx, p.Delete)
+	}
+	if len(p.DeleteBackoffs) > 0 && err == nil {
+		err = db.DeleteBackoffs(ctx, p.DeleteBackoffs)
 	}
 	return result, s.failed("inbox: delete waiting messages", err)
 }
@@ -172,7 +175,7 @@ func (s inbox) MeasureHolds(
 func (s inbox) RetryWaitingMessages(
 	ctx context.Context, p consumerstore.WaitingMessagesParams,
 ) (consumerstore.WaitingMessagesResult, error) {
-	n, err := s.change(ctx, Queries.HurryHolds, p.Numbers)
+	n, err := s.change(ctx, hurry, p.Numbers)
 	return consumerstore.WaitingMessagesResult{Changed: int(n)},
 		s.failed("inbox: retry messages", err)
 }

@@ -67,7 +67,8 @@ func (q JobStatements) Insert(ctx context.Context, j jobstore.NewJob) (bool, err
 // JobParams returns the columns of a new job.
 func JobParams(j jobstore.NewJob) query.InsertJobParams {
 	return query.InsertJobParams{
-		ID: j.ID, Queue: j.Queue, Type: j.Type, Version: j.Version, Key: j.Key,
+		ID: j.ID, Queue: j.Queue, Type: j.Type, Version: j.Version,
+		Key: j.Key, KeyTenant: j.KeyTenant,
 		Priority: j.Priority, UniqueKey: j.Unique, UniqueWhile: j.UniqueWhile,
 		Payload: j.Payload, Headers: j.Headers, RetentionUs: j.Retention.Microseconds(),
 		DueAt: j.At, DelayUs: j.Delay.Microseconds(),
@@ -93,7 +94,7 @@ func (q JobStatements) Candidates(
 	})
 	return convert.Map(rows, func(r *query.ListJobCandidatesRow) jobstore.Candidate {
 		return jobstore.Candidate{
-			Seq: r.Seq, Fence: r.Fence, Key: r.Key,
+			Seq: r.Seq, Fence: r.Fence, Key: r.Key, KeyTenant: r.KeyTenant,
 			Blocked: r.Blocked, DueAt: r.AvailableAt,
 		}
 	}), q.failed("jobs: claim", err)
@@ -117,14 +118,6 @@ func claimedJob(r *query.ClaimJobsRow) jobstore.Claimed {
 		Error: r.LastError, DueAt: r.DueAt, LeaseEnd: r.AvailableAt,
 		Retained: r.RetentionUs > 0, Omitted: int(r.Size) - len(r.Payload), Strikes: r.Strikes,
 	}
-}
-
-func (q JobStatements) Heads(
-	ctx context.Context, queue string, keys []string,
-) ([]jobstore.Ref, error) {
-	rows, err := q.DB.ListJobHeads(ctx,
-		query.ListJobHeadsParams{Queue: queue, Keys: keys})
-	return convert.Map(rows, jobRef), q.failed("jobs: find blocked jobs", err)
 }
 
 func (q JobStatements) Keys(
@@ -185,7 +178,10 @@ func (q JobStatements) Due(ctx context.Context, scan jobstore.Scan) ([]jobstore.
 }
 
 func jobRef(r *query.ListDueJobsRow) jobstore.Ref {
-	return jobstore.Ref{Seq: r.Seq, Fence: r.Fence, Key: r.Key, Outcome: jobstore.State(r.Outcome)}
+	return jobstore.Ref{
+		Seq: r.Seq, Fence: r.Fence, Key: r.Key, KeyTenant: r.KeyTenant,
+		Outcome: jobstore.State(r.Outcome),
+	}
 }
 
 func fencedJobs(refs []jobstore.Ref, from jobstore.State) query.DeleteJobsParams {

@@ -35,7 +35,7 @@ func (q JobStatements) Ranked(ctx context.Context, r jobstore.Range) ([]*jobstor
 
 func (q JobStatements) Next(ctx context.Context, k jobstore.KeyScan) (int64, error) {
 	seqs, err := q.DB.NextJobOfKey(ctx, query.NextJobOfKeyParams{
-		Queue: k.Queue, Key: k.Key, After: k.After,
+		Queue: k.Queue, Key: k.Key, KeyTenant: k.KeyTenant, After: k.After,
 		Priority: k.ExceptPriority, Type: k.ExceptType, Bounded: k.Bounded,
 	})
 	return cmp.Or(seqs...), q.failed("jobs: read", err)
@@ -72,8 +72,9 @@ func (q JobStatements) firstRecord(
 
 func jobRecord(r *query.InspectJobRow) *jobstore.Record {
 	return &jobstore.Record{
-		Seq: r.Seq, Fence: r.Fence, Key: r.Key, Outcome: jobstore.State(r.Outcome),
-		ID: r.ID, Queue: r.Queue, Type: r.Type, Now: r.ReadAt,
+		Seq: r.Seq, Fence: r.Fence, Key: r.Key, KeyTenant: r.KeyTenant,
+		Outcome: jobstore.State(r.Outcome),
+		ID:      r.ID, Queue: r.Queue, Type: r.Type, Now: r.ReadAt,
 		State: jobstore.State(r.State), Priority: r.Priority, Attempts: r.Attempts,
 		Cancel: r.Cancel, Unique: r.UniqueKey, UniqueWhile: r.UniqueWhile,
 		Headers: r.Headers, Error: r.LastError, AvailableAt: r.AvailableAt,

@@ -64,7 +64,7 @@ func (c *Catalogue) ItemOf(r *query.ReadDueRow) eventstore.Item {
 		CausationID: r.CausationID, CreatedAt: r.CreatedAt,
 		Shard: int32(r.Shard), Seq: r.Seq, Event: r.ID,
 		Attempts: int32(r.Attempts), Interrupted: r.Interrupted,
-		NotDue: r.NotDue, Omitted: int(r.Size) - len(r.Payload),
+		NotDue: r.NotDue, HasFailed: r.Failed, Omitted: int(r.Size) - len(r.Payload),
 	}
 	decode(&i, r.Headers, r.Policy)
 	return i

@@ -17,6 +17,10 @@ type Config struct {
 	HoldsKeys bool
 	// These report that Unknown is PolicyIgnore or PolicyPark.
 	IgnoresUnknown, ParksUnknown bool
+	// KeyTenant returns the tenant to whom the key of a message belongs. It is nil if none does.
+	KeyTenant func(*outbox.Message) string
+	// HasSeveralTopics reports that the consumer handles the events of more than one topic.
+	HasSeveralTopics bool
 	// NewReader returns the reader of the consumer's topics and formats.
 	NewReader func() incoming.Reader
 }

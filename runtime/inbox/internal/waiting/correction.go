@@ -91,7 +91,7 @@ func (w *Store) removeParked(ctx context.Context, tx any, rows ...*DeadMessage) 
 		d := *row
 		d.Blocking = true
 		_, err := w.db.AddDeadMessage(ctx, tx,
-			consumerstore.AddDeadMessageParams{Dead: asStored(d)})
+			consumerstore.AddDeadMessageParams{Dead: asStored(w.withTenant(d))})
 		if err != nil {
 			return err
 		}

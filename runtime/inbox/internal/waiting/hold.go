@@ -1,6 +1,7 @@
 package waiting
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -143,7 +144,7 @@ func (w *Store) addWaiting(
 		if d, err = w.withOwnRow(ctx, d); err != nil {
 			return 0, err
 		}
-		all[n] = asStored(d)
+		all[n] = asStored(w.withTenant(d))
 	}
 	first.ID = all[0].ID
 	err = w.withHold(ctx, w.holdOf(&first), func(tx any, h Hold) error {
@@ -157,10 +158,15 @@ func (w *Store) addWaiting(
 		for n := 0; err != nil && n < len(all); n++ {
 			err = Clean(ctx, &all[n].Message, err)
 		}
+		if err == nil && h.Head == 0 {
+			w.holds.streak.Add(1)
+		}
+		if err == nil && w.isSplit(&h) {
+			return w.scheduleAdded(ctx, tx, h, all, refusal != errNoChange, delay)
+		}
 		if err != nil || h.Head != 0 {
 			return err
 		}
-		w.holds.streak.Add(1)
 		h.Failures = delivery.From(ctx).History().Attempts
 		return w.postpone(ctx, tx, &h, delay)
 	})
@@ -175,7 +181,7 @@ func (w *Store) addWaiting(
 
 // advance returns the first messages of a locked hold and makes it due after delay. It deletes the
 // hold if there are none, unless a command has reserved the key. The messages have only those
-// payloads that fit their share of maxBytes.
+// payloads that fit their share of maxBytes. For a split hold, see readDue.
 func (w *Store) advance(
 	ctx context.Context, tx any, h *Hold, limit, maxBytes int, delay time.Duration,
 ) ([]DeadMessage, error) {
@@ -195,6 +201,13 @@ func (w *Store) advance(
 	switch {
 	case err != nil:
 		return nil, err
+	case len(r.Messages) > 0 && w.isSplit(h):
+		h.Head = r.Messages[0].Number
+		var wait time.Duration
+		if r.Messages, wait, err = w.readDue(ctx, tx, h, p, r.Messages); err != nil {
+			return nil, err
+		}
+		delay = cmp.Or(wait, delay)
 	case len(r.Messages) > 0:
 		h.Head = r.Messages[0].Number
 		if delay > 0 && w.config.IsHeld(&r.Messages[0]) {
@@ -225,6 +238,9 @@ func (w *Store) ResumeHolds(ctx context.Context) error {
 	if len(heads.Numbers) > 0 {
 		_, err = dbcall.Do(ctx, w.db.RetryWaitingMessages,
 			consumerstore.WaitingMessagesParams(heads))
+	}
+	if len(heads.Numbers) > 0 && err == nil {
+		err = w.deleteBackoffs(ctx, heads.Numbers)
 	}
 	if r := w.holds.retrier.Load(); r != nil {
 		r.wake()

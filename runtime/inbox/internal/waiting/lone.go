@@ -126,8 +126,7 @@ func (l *lone) finish(ctx context.Context, id outbox.ID, number int64) bool {
 			return l.withHolds(ctx, keys, 0,
 				func(k heldKey, h Hold) bool { return h.Head == k.number },
 				func(tx any, ids []outbox.ID, numbers []int64) error {
-					_, err := l.owner.db.ChangeHeld(ctx, tx,
-						consumerstore.ChangeHeldParams{Delete: numbers})
+					_, err := l.owner.db.ChangeHeld(ctx, tx, l.owner.deletion(numbers))
 					if err != nil {
 						return err
 					}

@@ -52,7 +52,7 @@ func (w *Store) Record(
 		}
 		dead = true
 		_, err := w.db.AddDeadMessage(ctx, tx,
-			consumerstore.AddDeadMessageParams{Dead: asStored(d)})
+			consumerstore.AddDeadMessageParams{Dead: asStored(w.withTenant(d))})
 		return err
 	}})
 	if dead {

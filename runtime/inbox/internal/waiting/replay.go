@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/incoming"
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/received"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
@@ -13,9 +14,9 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// A replay starts only if no earlier dead message of its key has Replays above 0. That covers
-// replays that are pending, running, interrupted or failed, in any release. Replays do not use
-// holds, because a parked message must not delay its key's new events.
+// A replay starts only if no earlier dead message that it is ordered with has Replays above 0. That
+// covers replays that are pending, running, interrupted or failed, in any release. Replays do not
+// use holds, because a parked message must not delay its key's new events.
 
 const (
 	// upkeepTimeout limits the handlers that Upkeep runs itself. It is a subscriber's default.
@@ -59,7 +60,7 @@ func (w *Store) findReplays(
 		s.skips--
 		return nil
 	}
-	seen, queued := map[string]bool{}, 0
+	seen, queued := map[ordering.Key]bool{}, 0
 	for p := (consumerstore.ReadWaitingParams{Consumer: w.consumer, Limit: minPage}); ; {
 		r, err := dbcall.Do(ctx, w.db.ReadWaiting, p)
 		if err != nil || len(r.Messages) == 0 {
@@ -71,10 +72,10 @@ func (w *Store) findReplays(
 			switch {
 			case !d.Replaying:
 				first = cmp.Or(first, w.Resolve(ctx, d.Number))
-			case d.Key != "" && seen[d.Key]:
+			case d.Key != "" && seen[orderOf(&d)]:
 				queued++
 			default:
-				seen[d.Key] = true
+				seen[orderOf(&d)] = true
 				start(d)
 			}
 		}
@@ -107,7 +108,8 @@ func (w *Store) isHeldBack(ctx context.Context, d *DeadMessage, checked int64) (
 			if earlier.Number >= d.Number {
 				return false, nil
 			}
-			if !isReplay(earlier) || earlier.RecordID() == d.RecordID() {
+			if !isReplay(earlier) || earlier.RecordID() == d.RecordID() ||
+				!orderOf(&earlier).IsOrderedWith(orderOf(d)) {
 				continue
 			}
 			if known, err := w.knownVersion(ctx, &earlier); known == nil {

@@ -191,10 +191,15 @@ func (k *keyReplay) runnable(
 	ctx context.Context, rows []DeadMessage,
 ) (requested []*DeadMessage, isCut bool, _ error) {
 	k.unknown = nil
+	own := orderOf(&k.first)
 	for _, d := range rows {
+		key := orderOf(&d)
 		d = asDelivered(d)
-		if !d.Replaying && !isReplay(d) {
+		if !d.Replaying && !isReplay(d) || d.Key != "" && !key.IsOrderedWith(own) {
 			continue
+		}
+		if d.Key != "" && key != own { // other tenants' replays may hold it back too
+			return requested, true, nil
 		}
 		switch known, err := k.knownVersion(ctx, &d); {
 		case err != nil:

@@ -45,7 +45,7 @@ func (w *Store) retryHold(
 	for maxBytes := firstPageBytes; err == nil && len(rows) > 0; maxBytes = sizing.ReadBytes {
 		page, unread := w.readWaiting(ctx, h, rows, maxBytes, p)
 		if len(page) == 0 { // the hold becomes due again, for any process
-			_, err = w.settleHold(ctx, h, nil, nil, 0)
+			_, err = w.settleHold(ctx, &h, nil, nil, 0)
 			stuck, err = nil, cmp.Or(unread, err)
 			break
 		}
@@ -64,7 +64,7 @@ func (w *Store) retryHold(
 		if stuck == nil && ctx.Err() == nil && (time.Since(began) < turnLength || t.suspects > 1) {
 			limit = w.nextPageSize(len(tried))
 		}
-		rows, err = w.settleHold(ctx, h, tried, stuck, limit)
+		rows, err = w.settleHold(ctx, &h, tried, stuck, limit)
 	}
 	if errors.Is(err, errNoChange) {
 		err = nil
@@ -94,6 +94,7 @@ func (w *Store) takeHold(
 		}
 		locked.Failures = max(1, locked.Failures)
 		rows, err = w.advance(ctx, tx, &locked, minPage, firstPageBytes, holdLease)
+		h.Next = locked.Next
 		return err
 	})
 	return rows, err
@@ -118,7 +119,11 @@ func (w *Store) readWaiting(
 	for n := range rows {
 		m, err := r.Refresh(ctx, eventOf(asDelivered(*rows[n])))
 		e := w.newEntry(rows[n], m)
-		if rows[0].Number == h.Head && rows[n].ID == rows[0].ID {
+		switch {
+		case rows[n].ID != rows[0].ID:
+		case rows[0].Number == h.Next.Head:
+			e.number += h.Next.Failures
+		case rows[0].Number == h.Head:
 			e.number += h.Failures
 		}
 
@@ -138,13 +143,14 @@ func (w *Store) readWaiting(
 // settleHold saves the results of a page. If limit is positive, it keeps the hold and returns up to
 // that many further messages. Otherwise the hold becomes due when stuck is, or at once.
 func (w *Store) settleHold(
-	ctx context.Context, h Hold, tried []*entry, stuck *entry, limit int,
+	ctx context.Context, taken *Hold, tried []*entry, stuck *entry, limit int,
 ) (rows []DeadMessage, err error) {
-	var change consumerstore.ChangeHeldParams
+	var applied []int64
+	var failed []DeadMessage
 	var head int64 // the first message that remains
 	for _, e := range tried {
 		if e.Err == nil {
-			change.Delete = append(change.Delete, e.Row.Number)
+			applied = append(applied, e.Row.Number)
 			continue
 		}
 		if head == 0 {
@@ -152,12 +158,16 @@ func (w *Store) settleHold(
 		}
 		if ctx.Err() == nil && !errors.Is(e.Err, ErrInFlight) {
 			w.noteFailure(ctx, e.Row, e.message, e.Err)
-			change.Failed = append(change.Failed, *e.Row)
+			failed = append(failed, *e.Row)
 		}
 	}
+	change := w.deletion(applied)
+	change.Failed = failed
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dbcall.Timeout)
 	defer cancel()
-	err = w.withHold(ctx, h, func(tx any, h Hold) error {
+	taken.Next = consumerstore.Backoff{}
+	err = w.withHold(ctx, *taken, func(tx any, h Hold) error {
 		if h.Head == 0 {
 			return errNoChange
 		}
@@ -168,6 +178,7 @@ func (w *Store) settleHold(
 		case limit > 0:
 			h.Failures = 1
 			rows, err = w.advance(ctx, tx, &h, limit, sizing.ReadBytes, holdLease)
+			taken.Next = h.Next
 		case stuck == nil:
 			err = w.postpone(ctx, tx, &h, 0)
 		default:
@@ -175,6 +186,9 @@ func (w *Store) settleHold(
 			// These two must not lengthen the backoff of a failure.
 			if w.inbox.LackedRoom(stuck.Err) || delivery.IsSnooze(stuck.Err) {
 				h.Failures = max(1, stuck.number-1)
+			}
+			if w.isSplit(&h) {
+				return w.scheduleFailed(ctx, tx, h, stuck, head)
 			}
 			err = w.postpone(ctx, tx, &h, stuck.delay)
 			if err == nil && h.Head != head { // an operator has removed the message

@@ -40,6 +40,9 @@ type Outcome struct {
 	GaveUp bool
 	// Held says that a refused event waits for somebody to act, however long that takes.
 	Held bool
+	// IsCrowded says that a consumer had no capacity for the event. That is no failure, so the
+	// key's events of other topics still wait.
+	IsCrowded bool
 	// Doubtful says that an outage may have caused the failure; see judge.
 	Doubtful bool
 	// Policy is that of the consumers that refused the event, if the publisher calls consumers.
@@ -150,7 +153,7 @@ func (l *Ledger) beginAttempt(now time.Time) *Attempt {
 // take makes the head of a lane part of the attempt.
 func (l *Ledger) take(a *Attempt, lane *lane) {
 	e := lane.queue[0]
-	lane.publishing, e.taken = true, true
+	lane.publishing, lane.isOffered, e.taken = true, false, true
 	a.Events = append(a.Events, e)
 	l.reservePayload(a, e)
 }
@@ -168,7 +171,7 @@ func (l *Ledger) endAttempt(a *Attempt, outcomes []Outcome, now time.Time) {
 
 	var mute, silent int
 	for i, e := range a.Events {
-		e.lane.publishing = false
+		e.wasCrowded = outcomes[i].IsCrowded
 		l.judge(a, e, &outcomes[i])
 		switch o := outcomes[i]; {
 		case o.Result == postponed:
@@ -248,6 +251,7 @@ func (l *Ledger) countTopicFailure(t *topic, probe bool, err error, now time.Tim
 	t.err = err
 	if t.isOpen() && !wasOpen {
 		l.changes = append(l.changes, TopicChange{Topic: t.name, Err: err})
+		l.reviewTopic(t)
 		l.trim(t)
 	}
 	return pause
@@ -305,15 +309,10 @@ func (l *Ledger) setVerdict(e *Event, v Verdict, err error) {
 		delete(lane.shard.failures, e.Seq)
 	}
 	lane.queue[0] = nil
-	lane.queue = lane.queue[1:]
-	if v.stays() && lane.key != "" {
-		l.hold(lane, e.Seq)
+	lane.queue, lane.publishing = lane.queue[1:], false
+	if v.stays() && lane.key.Text != "" {
+		l.hold(lane, e)
 		return
 	}
-	l.release(lane, e.Seq)
-	if len(lane.queue) > 0 {
-		l.push(lane)
-		return
-	}
-	l.dispose(lane)
+	l.pass(lane, e)
 }

@@ -119,7 +119,7 @@ func TestAKeyIsNotReadOnWhileItsTopicIsDown(t *testing.T) {
 		t.Fatalf("got %+v, want the key", r.Keys)
 	}
 	l.AcceptResumed(r, []eventstore.Item{item(22, "a", "t")}, nil, now)
-	if r := l.Resumable(); len(r.Keys) != 0 || !l.shards[0].lanes["a"].awaitsTopic() {
+	if r := l.Resumable(); len(r.Keys) != 0 || !l.shards[0].lanes["a"][0].awaitsTopic() {
 		t.Errorf("got %+v to read although the topic cannot be reached", r.Keys)
 	}
 }
@@ -218,7 +218,7 @@ func TestAnOpenBreakerLeavesLittleInMemory(t *testing.T) {
 		t.Errorf("%d events are in memory, want %d to try the topic with", n, keptProbes)
 	}
 	awaiting := 0
-	for _, lane := range l.shards[0].lanes {
+	for lane := range l.shards[0].allLanes {
 		if lane.awaitsTopic() {
 			awaiting++
 		}
@@ -321,8 +321,8 @@ func TestALaneWhoseTopicHasChangedIsNoPartOfABatch(t *testing.T) {
 	l.ended(now, l.begun(now)[0], acknowledge)
 	l.mu.Lock()
 	l.unstall(now) // so that it is the topic's turn first
-	lane := l.shards[0].lanes["c"]
-	l.dropLane(lane)
+	lane := l.shards[0].lanes["c"][0]
+	l.dropFrom(lane, 0)
 	lane.next = 0
 	other := item(4, "c", "other")
 	l.putInFlight(lane, &other, false)

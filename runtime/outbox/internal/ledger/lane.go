@@ -2,8 +2,10 @@ package ledger
 
 import (
 	"math"
+	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
@@ -24,6 +26,8 @@ type Event struct {
 	taken    bool // a worker has it, or had it
 	isolated bool // no other poison candidate may be with a worker until it is settled
 	charged  bool // Attempts already includes the coming attempt
+
+	wasCrowded bool // see Outcome.IsCrowded
 }
 
 // Verdict says how an event is settled.
@@ -63,12 +67,13 @@ func OneMore(attempts int32) int32 {
 // waits reports whether the event is in flight and no worker has taken it.
 func (e *Event) waits() bool { return !e.taken && e.lane.shard.flight[e.Seq] == e }
 
-// lane has the events of one key in order, or a single event without a key.
+// lane has the events of one tenant, topic and key in order, or a single event without a key.
 type lane struct {
 	shard       *shard
-	key         string
+	key         ordering.Key
 	queue       []*Event // the first one is next, or with a worker
 	publishing  bool     // the first event of queue is with a worker
+	isOffered   bool     // the first event of queue is among those that are ready in its topic
 	inFlight    int      // events in flight: queued, with a worker, or not settled yet
 	staying     int      // events in flight that will stay in the outbox once they are settled
 	head        int64    // the event that holds back the lane; 0 if none does
@@ -76,6 +81,11 @@ type lane struct {
 	recheck     bool     // only its head is to be read
 	topicIsDown bool     // the lane is not resumed before the ledger rewinds
 	resuming    bool     // it is in Ledger.resume or Ledger.rechecks
+
+	// hasFailedHead is set from a failure until the lane's next success, so that other topics pass.
+	hasFailedHead bool
+	// excused is the last event that went back to the outbox with an error, but without a failure.
+	excused int64
 }
 
 // skips reports whether events of the lane are left for later: its head waits for a retry, its
@@ -94,6 +104,15 @@ func (l *lane) skip(seq int64) {
 		l.next = seq
 	}
 }
+
+// skipHead turns the head into a skipped event, which a read of the key finds again.
+func (l *lane) skipHead() {
+	l.skip(l.head)
+	l.head = 0
+}
+
+// mayResume reports whether the lane has skipped events that only other lanes can hold back.
+func (l *lane) mayResume() bool { return l.head == 0 && l.next != 0 && !l.topicIsDown }
 
 // skipUntilRewind skips an event whose topic is down. The next rewind reads the event again.
 func (l *lane) skipUntilRewind(seq int64) {
@@ -146,30 +165,55 @@ func (l *Ledger) resumeLater(lane *lane) {
 	l.signal()
 }
 
-// hold makes a failed event the head of its lane, and drops the queued events.
-func (l *Ledger) hold(lane *lane, head int64) {
-	if lane.head != 0 && lane.head != head {
+// hold makes an event that stays in the outbox the head of its lane, and drops the queued events.
+func (l *Ledger) hold(lane *lane, e *Event) {
+	if lane.head != 0 && lane.head != e.Seq {
 		lane.skip(lane.head) // the previous head waits behind this one
 	}
-	lane.head = head
-	l.dropLane(lane)
+	lane.head = e.Seq
+	if e.Verdict == Untried || e.wasCrowded {
+		lane.excused = e.Seq
+	} else {
+		lane.hasFailedHead = true
+	}
+	l.dropFrom(lane, 0)
+	l.review(lane)
 }
 
-// dropLane drops the queued events of a lane, to be read again.
-func (l *Ledger) dropLane(lane *lane) {
-	for _, e := range lane.queue {
+// pass lets a lane continue after an event that leaves the outbox.
+func (l *Ledger) pass(lane *lane, e *Event) {
+	lane.hasFailedHead = false
+	l.release(lane, e.Seq)
+	l.review(lane)
+	l.dispose(lane)
+}
+
+// dropFrom drops the queued events of a lane from an index on, to be read again.
+func (l *Ledger) dropFrom(lane *lane, from int) {
+	for _, e := range lane.queue[from:] {
 		if e.Seq != lane.head {
 			lane.skip(e.Seq)
 		}
 		lane.shard.skip(e.Seq)
 		l.drop(e)
 	}
-	lane.queue = nil
+	lane.keep(from)
+}
+
+// keep shortens the queue to n events.
+func (l *lane) keep(n int) {
+	clear(l.queue[n:])
+	l.queue, l.isOffered = l.queue[:n], l.isOffered && n > 0
 }
 
 // dispose deletes a lane without any state.
-func (l *Ledger) dispose(lane *lane) {
-	if lane.key != "" && !lane.skips() && !lane.publishing && len(lane.queue) == 0 {
-		delete(lane.shard.lanes, lane.key)
+func (l *Ledger) dispose(of *lane) {
+	if of.key.Text == "" || of.skips() || of.publishing || len(of.queue) > 0 {
+		return
+	}
+	byText, text := of.shard.lanes, of.key.Text
+	byText[text] = slices.DeleteFunc(byText[text], func(m *lane) bool { return m == of })
+	if len(byText[text]) == 0 {
+		delete(byText, text)
 	}
 }

@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
@@ -17,12 +18,17 @@ func (l *Ledger) PoisonCandidates(items []eventstore.Item, resumed bool) []*even
 		return nil
 	}
 	var out []*eventstore.Item
-	waiting := map[string]bool{}
+	notDue := map[string][]*eventstore.Item{} // by key
 	for n := range items {
 		i := &items[n]
-		key := i.OrderingKey()
-		waiting[key] = waiting[key] || i.NotDue && key != ""
-		if waiting[key] || !l.isCandidate(i, resumed) {
+		key := i.Order()
+		isHeld := slices.ContainsFunc(notDue[key.Text], func(head *eventstore.Item) bool {
+			return head.Order().IsRelatedTo(key) && (head.Topic == i.Topic || !head.HasFailed)
+		})
+		if i.NotDue && key.Text != "" {
+			notDue[key.Text] = append(notDue[key.Text], i)
+		}
+		if isHeld || !l.isCandidate(i, resumed) {
 			continue
 		}
 		l.shards[i.Shard].candidates--
@@ -37,11 +43,11 @@ func (l *Ledger) isCandidate(i *eventstore.Item, resumed bool) bool {
 		s.flight[i.Seq] != nil {
 		return false
 	}
-	lane := s.lanes[i.OrderingKey()]
-	if resumed {
-		return !i.Policy.Unordered // it is not the turn of one that does not wait for its key
+	lane := s.find(i.Order())
+	if resumed { // it is not the turn of one that does not wait for its key
+		return !i.Policy.Unordered && (!lane.skips() || lane.mayResume())
 	}
-	return !lane.skips() || lane.head == i.Seq
+	return (!lane.skips() || lane.head == i.Seq) && !l.followsAbsent(s, i.Order(), i.Seq)
 }
 
 // anyCandidate reports whether a shard has events left to charge.

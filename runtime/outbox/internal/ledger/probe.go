@@ -77,7 +77,7 @@ func (t *topic) chooseProbe(now time.Time) {
 // prefers reports whether i should be kept although the topic is full: it has waited longer than
 // the events in memory, or is a better probe. A silent topic first works off a long queue.
 func (t *topic) prefers(s *shard, i *eventstore.Item) bool {
-	if s.lanes[i.OrderingKey()] != nil || !t.isOpen() && len(t.ready) > 2*breakerWaiting {
+	if s.find(i.Order()) != nil || !t.isOpen() && len(t.ready) > 2*breakerWaiting {
 		return false
 	}
 	if i.Interrupted {

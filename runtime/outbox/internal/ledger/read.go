@@ -120,7 +120,7 @@ func (l *Ledger) KnownDue(now time.Time) []int64 {
 			seqs = append(seqs, seq)
 		}
 		for seq, key := range s.blockedRetries {
-			switch lane := s.lanes[key]; {
+			switch lane := s.find(key); {
 			case !lane.skips():
 				delete(s.blockedRetries, seq)
 			case lane.head != seq:
@@ -226,16 +226,49 @@ func (l *Ledger) acceptItem(s *shard, i *eventstore.Item, charged bool, now time
 		return
 	}
 	full := l.full(i.Topic, now)
-	if !s.admit(i, full && (charged || !l.topics[i.Topic].prefers(s, i))) {
+	if !l.admit(s, i, full && (charged || !l.topics[i.Topic].prefers(s, i))) {
 		s.skip(i.Seq)
 		l.skippedReads++
 		return
 	}
-	l.putInFlight(s.laneOf(i.OrderingKey()), i, charged)
+	l.putInFlight(s.laneOf(i.Order()), i, charged)
 	if full { // it replaces a worse probe
 		l.trim(l.topics[i.Topic])
 		l.skippedReads++
 	}
+}
+
+// admit reports whether an event may be put in flight. If not, its lane notes that it was skipped.
+func (l *Ledger) admit(s *shard, i *eventstore.Item, full bool) bool {
+	key := i.Order()
+	if key.Text == "" {
+		return !i.NotDue && !full
+	}
+	lane, followsAbsent := s.find(key), l.followsAbsent(s, key, i.Seq)
+	if s.candidates == 0 && lane.heads(i) && !followsAbsent {
+		lane.head = 0 // its successors follow it in this read
+	}
+
+	switch {
+	case lane.skips():
+		if i.Seq != lane.head {
+			lane.skip(i.Seq)
+		}
+		return false
+	case !followsAbsent && !i.NotDue && !full:
+		return true
+	}
+
+	switch lane = s.laneOf(key); {
+	case followsAbsent:
+		lane.skip(i.Seq)
+	case i.NotDue:
+		lane.head, lane.hasFailedHead = i.Seq, i.HasFailed && lane.excused != i.Seq
+	default:
+		lane.skipUntilRewind(i.Seq)
+	}
+	l.review(lane)
+	return false
 }
 
 // full reports whether events of a topic must be skipped. They are read again later.
@@ -256,6 +289,7 @@ func (l *Ledger) putInFlight(lane *lane, i *eventstore.Item, charged bool) bool 
 		lane.skip(i.Seq)
 		lane.shard.skip(i.Seq)
 		l.resumeLater(lane)
+		l.review(lane)
 		return false
 	}
 	e := &Event{item: *i, lane: lane, charged: charged}
@@ -269,8 +303,8 @@ func (l *Ledger) putInFlight(lane *lane, i *eventstore.Item, charged bool) bool 
 		return true
 	}
 	lane.queue = append(lane.queue, e)
-	if len(lane.queue) == 1 && !lane.publishing {
-		l.push(lane)
+	if len(lane.queue) == 1 {
+		l.advance(lane)
 		l.call()
 	}
 	return true
@@ -283,11 +317,10 @@ func (l *Ledger) forgo(e *Event, v Verdict, err error) {
 	l.signalDone()
 	if v.stays() {
 		e.lane.staying++
-		l.hold(e.lane, e.Seq)
+		l.hold(e.lane, e)
 		return
 	}
-	l.release(e.lane, e.Seq)
-	l.dispose(e.lane)
+	l.pass(e.lane, e)
 }
 
 // AcceptDue puts the items of a read of due events in flight: the heads of held lanes, and events
@@ -311,13 +344,15 @@ func (l *Ledger) AcceptDue(
 			s.blockedTopics[m.Seq] = m.Topic
 			continue
 		}
-		key := m.OrderingKey()
-		lane := s.lanes[key]
-		if key == "" {
-			lane = newLane(s, "")
+		key := m.Order()
+		lane := s.find(key)
+		isHead := lane != nil && lane.head == m.Seq && len(lane.queue) == 0
+		if isHead && l.followsAbsent(s, key, m.Seq) {
+			lane.skipHead()
+			isHead = false
 		}
-		if key == "" || lane != nil && lane.head == m.Seq && len(lane.queue) == 0 {
-			l.putInFlight(lane, m, charged[m.Seq])
+		if key.Text == "" || isHead {
+			l.putInFlight(s.laneOf(key), m, charged[m.Seq])
 			accepted++
 		} else if lane.skips() {
 			s.blockedRetries[m.Seq] = key

@@ -23,7 +23,12 @@ const (
 type Resumption struct {
 	Keys  []eventstore.KeyRead
 	Bytes int     // limit of the payloads that come with the read of each key
-	lanes []*lane // of the keys
+	lanes []*lane // for which the keys are read
+
+	// joined has, for each of those lanes, all lanes of its key whose skipped events the read covers.
+	joined map[*lane][]*lane
+	// known has the events that were in flight, since they may be settled before the read returns.
+	known map[int64]bool
 }
 
 // Resumable returns keys that are no longer held, and which of their events to read.
@@ -40,6 +45,14 @@ func (l *Ledger) Resumable() (r Resumption) {
 	if resumed > 0 { // rechecks need no payloads
 		r.Bytes = l.freeBytes() / len(r.Keys)
 	}
+	if len(r.Keys) > 0 {
+		r.known = make(map[int64]bool, l.inFlight)
+		for _, s := range l.shards {
+			for seq := range s.flight {
+				r.known[seq] = true
+			}
+		}
+	}
 	return r
 }
 
@@ -53,26 +66,59 @@ func (l *Ledger) resumeFrom(queue []*lane, r *Resumption) []*lane {
 	rest := queue[:0]
 	for _, lane := range queue {
 		switch s := lane.shard; {
-		case s.leaving || l.shards[s.Shard] != s || lane.head != 0 || lane.next == 0 ||
-			lane.topicIsDown:
+		case s.leaving || l.shards[s.Shard] != s || !lane.mayResume() ||
+			l.followsAbsent(s, lane.key, lane.next):
 			lane.resuming, lane.recheck = false, false
-		case len(r.Keys) == resumeKeys || lane.inFlight > 0:
-			// Events that are not settled yet could be read a second time.
+		case len(r.Keys) == resumeKeys || r.readsKeyOf(lane) || !l.isReadyToResume(lane):
 			rest = append(rest, lane)
 		default:
 			limit := l.room(resumeKeys, resumeLimit)
 			if lane.recheck {
 				limit = 1
 			}
-			r.lanes = append(r.lanes, lane)
-			r.Keys = append(r.Keys, eventstore.KeyRead{
-				Shard: s.Shard, Key: lane.key, From: lane.next, To: s.top, Limit: limit,
-			})
+			r.add(lane, limit)
 			rest = append(rest, lane) // until AcceptResumed has read all of it
 		}
 	}
 	clear(queue[len(rest):])
 	return rest
+}
+
+// isReadyToResume reports whether the skipped events of a lane can be read now.
+func (l *Ledger) isReadyToResume(of *lane) bool {
+	// Until a rewind has come this far, earlier events of the key's other lanes may be unknown.
+	if of.inFlight > 0 || of.next > of.shard.covered+1 {
+		return false
+	}
+	// Lanes that lead each other share a read. Each would otherwise get one event at a time.
+	return !slices.ContainsFunc(of.shard.lanes[of.key.Text], func(other *lane) bool {
+		return other.mayResume() && other.inFlight > 0 && l.leads(other, of.key)
+	})
+}
+
+// readsKeyOf reports whether the key of a lane is read already. The results of two reads of one key
+// could not be told apart.
+func (r *Resumption) readsKeyOf(of *lane) bool {
+	return slices.ContainsFunc(r.lanes,
+		func(m *lane) bool { return m.shard == of.shard && m.key.Text == of.key.Text })
+}
+
+// add reads the key of a lane from its first skipped event.
+func (r *Resumption) add(of *lane, limit int) {
+	s := of.shard
+	r.lanes = append(r.lanes, of)
+	r.Keys = append(r.Keys, eventstore.KeyRead{
+		Shard: s.Shard, Key: of.key.Text, From: of.next, To: s.top, Limit: limit,
+	})
+
+	if r.joined == nil {
+		r.joined = map[*lane][]*lane{}
+	}
+	for _, m := range s.lanes[of.key.Text] {
+		if m.mayResume() && m.inFlight == 0 && m.next >= of.next {
+			r.joined[of] = append(r.joined[of], m)
+		}
+	}
 }
 
 // AcceptResumed puts the items of a read of keys in flight. Items of one key are adjacent and
@@ -88,39 +134,47 @@ func (l *Ledger) AcceptResumed(
 			n++
 		}
 		if s := lane.shard; !s.leaving && l.shards[s.Shard] == s {
-			l.resumeLane(lane, items[:n], n == key.Limit, charged, now)
+			read := keyResult{items: items[:n], more: n == key.Limit, known: r.known}
+			l.resumeLanes(r.joined[lane], read, charged, now)
 		}
 		items = items[n:]
 	}
 }
 
-func (l *Ledger) resumeLane(
-	lane *lane, items []eventstore.Item, more bool, charged map[int64]bool, now time.Time,
-) {
-	lane.recheck = false
-	for n := range items {
-		i := &items[n]
-		lane.next = i.Seq + 1
-		switch {
-		case i.Policy.Unordered: // it does not wait for its key, and is read with all others
-			continue
-		case l.full(i.Topic, now):
-			lane.skipUntilRewind(i.Seq)
-			return
-		case i.NotDue:
-			lane.head = i.Seq
-		case !l.putInFlight(lane, i, charged[i.Seq]):
-			return
-		}
-		if lane.head != 0 {
-			if !more && n == len(items)-1 {
-				lane.next = 0
-			}
-			return
+// keyResult is the result of the read of one key.
+type keyResult struct {
+	items []eventstore.Item
+	more  bool // the key may have events after the items
+	known map[int64]bool
+}
+
+// resumeLanes forgets what some lanes of a key have skipped, and accepts the events of that key as a
+// read of its shard would.
+func (l *Ledger) resumeLanes(lanes []*lane, r keyResult, charged map[int64]bool, now time.Time) {
+	s, nexts := lanes[0].shard, make([]int64, len(lanes))
+	for n, lane := range lanes {
+		nexts[n], lane.next = lane.next, 0
+	}
+
+	var last int64
+	for n := range r.items {
+		i := &r.items[n]
+		last = i.Seq
+		// An unordered event does not wait for its key, and is read with all others.
+		if !i.Policy.Unordered && !r.known[i.Seq] {
+			l.acceptItem(s, i, charged[i.Seq], now)
 		}
 	}
-	if !more {
-		lane.next = 0
+
+	for n, lane := range lanes {
+		lane.recheck = lane.recheck && r.more && nexts[n] > last
+		if r.more { // a lane whose events were all foregone has been disposed of
+			lanes[n] = s.laneOf(lane.key)
+			lanes[n].skip(max(nexts[n], last+1))
+		}
+	}
+	for _, lane := range lanes {
+		l.review(lane)
 		l.dispose(lane)
 	}
 }
@@ -143,10 +197,10 @@ func (l *Ledger) RecheckHeads(now time.Time) {
 	}
 	l.rechecked, l.keyReads = now, 0
 	for _, s := range l.shards {
-		for _, lane := range s.lanes {
+		for lane := range s.allLanes {
 			if lane.head != 0 && lane.inFlight == 0 {
-				lane.skip(lane.head)
-				lane.head, lane.recheck = 0, !lane.resuming
+				lane.skipHead()
+				lane.recheck = !lane.resuming
 				l.resumeLater(lane)
 			}
 		}

@@ -1,6 +1,9 @@
 package ledger
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 const (
 	// sweepPeriod is how often the ledger looks for changes by operators or other processes.
@@ -66,29 +69,34 @@ func (l *Ledger) rewind(now time.Time) {
 		}
 	}
 	for _, s := range l.shards {
-		s.readFrom, s.sweepTo = 0, 0
+		s.readFrom, s.covered, s.sweepTo = 0, 0, 0
 		clear(s.skipped)
-		for _, lane := range s.lanes {
-			if isSweep && lane.skips() { // the sweep will most likely skip the lane's events again
+		for _, lanes := range s.lanes {
+			// A sweep will most likely skip the events of such a lane again.
+			if isSweep && slices.ContainsFunc(lanes, (*lane).skips) {
 				s.sweepTo = s.top
 			}
-			l.rewindLane(lane)
+			l.rewindKey(slices.Clone(lanes))
 		}
 	}
 }
 
-func (l *Ledger) rewindLane(lane *lane) {
-	lane.topicIsDown, lane.resuming, lane.recheck = false, false, false
-	// the head is about to be tried again
-	if len(lane.queue) > 0 && lane.queue[0].Seq == lane.head {
-		lane.head = 0
-	}
-	switch {
-	case lane.staying == 0:
-		lane.next = 0
-		l.dispose(lane)
-	case lane.head == 0 && lane.next != 0:
-		// Events that go back to the outbox must be read before their successors.
-		l.resumeLater(lane)
+// rewindKey rewinds the lanes of one key together, so that none is read ahead of another.
+func (l *Ledger) rewindKey(lanes []*lane) {
+	isStaying := slices.ContainsFunc(lanes, func(m *lane) bool { return m.staying > 0 })
+	for _, lane := range lanes {
+		lane.topicIsDown, lane.resuming, lane.recheck = false, false, false
+		// the head is about to be tried again
+		if len(lane.queue) > 0 && lane.queue[0].Seq == lane.head {
+			lane.head = 0
+		}
+		switch {
+		case !isStaying:
+			lane.next = 0
+			l.dispose(lane)
+		case lane.mayResume():
+			// Events that go back to the outbox must be read before their successors.
+			l.resumeLater(lane)
+		}
 	}
 }

@@ -99,7 +99,7 @@ func (t *topic) untilTrial(now time.Time) time.Duration {
 
 // offers reports whether the lane's first event is of the topic, and waits for a worker.
 func (t *topic) offers(l *lane) bool {
-	return len(l.queue) > 0 && l.queue[0].Topic == t.name && l.queue[0].waits()
+	return l.isOffered && l.queue[0].Topic == t.name && l.queue[0].waits()
 }
 
 // waiting returns how many lanes wait for the topic.
@@ -187,6 +187,7 @@ func (l *Ledger) topic(name string) *topic {
 func (l *Ledger) push(lane *lane) {
 	e := lane.queue[0]
 	t := l.topic(e.Topic)
+	lane.isOffered = true
 	if e.Interrupted {
 		t.isolated.push(lane)
 	} else {
@@ -274,21 +275,26 @@ func (l *Ledger) trim(t *topic) {
 		t.sortProbes()
 	}
 	room, longest := breakerWaiting, []*lane{t.longestWaiting(false), t.longestWaiting(true)}
+	var left []*lane
 	for _, q := range []*fifo{&t.isolated, &t.ready} {
 		*q = slices.DeleteFunc(*q, func(lane *lane) bool {
 			room--
 			drop := room < 0 && !slices.Contains(longest, lane)
 			if drop && t.offers(lane) {
 				l.leaveForLater(t, lane)
+				left = append(left, lane)
 			}
 			return drop
 		})
+	}
+	for _, lane := range left {
+		l.review(lane)
 	}
 }
 
 // leaveForLater drops what is queued of a lane, to be read again once its topic answers.
 func (l *Ledger) leaveForLater(t *topic, lane *lane) {
-	l.dropLane(lane)
+	l.dropFrom(lane, 0)
 	lane.topicIsDown, t.left = true, true
 }
 

@@ -1,25 +1,29 @@
 package ledger
 
-import "github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+import (
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
+)
 
 // shard is the state of an owned shard: how far it has been read, and the lanes of its keys.
 type shard struct {
 	eventstore.Ownership
 	readFrom int64 // the next read begins after this seq
 	top      int64 // the highest seq seen
+	covered  int64 // the reads since the last rewind have passed every event up to this seq
 	sweepTo  int64 // until the reads have passed this seq, they are a sweep and need no payloads
 	flight   map[int64]*Event
 	skipped  map[int64]struct{} // events after readFrom that were read and skipped
 	// Events that are due but wait for their key's head, with their keys.
-	blockedRetries map[int64]string
+	blockedRetries map[int64]ordering.Key
 	// Events that are due but whose topic does not answer, with their topics.
 	blockedTopics map[int64]string
 	// Number of consecutive attempts without an answer that were not charged, by event.
 	unanswered map[int64]int
 	failures   map[int64]failure
-	lanes      map[string]*lane
-	recent     int  // bytes of the largest payload of the last read
-	busy       bool // the last read was cut off: there is more
+	lanes      map[string][]*lane // by the text of their key
+	recent     int                // bytes of the largest payload of the last read
+	busy       bool               // the last read was cut off: there is more
 	leaving    bool
 
 	// If the previous owner vanished, as many events up to lastCandidate as it can have had in
@@ -32,8 +36,8 @@ func newShard(o eventstore.Ownership) *shard {
 	return &shard{
 		Ownership: o,
 		flight:    map[int64]*Event{}, skipped: map[int64]struct{}{},
-		blockedRetries: map[int64]string{}, blockedTopics: map[int64]string{},
-		unanswered: map[int64]int{}, lanes: map[string]*lane{}, busy: true,
+		blockedRetries: map[int64]ordering.Key{}, blockedTopics: map[int64]string{},
+		unanswered: map[int64]int{}, lanes: map[string][]*lane{}, busy: true,
 		failures: map[int64]failure{},
 	}
 }
@@ -72,6 +76,7 @@ func (s *shard) cover(
 	if !s.busy {
 		covered = max(covered, s.top, p.issued)
 	}
+	s.covered = max(s.covered, covered)
 	s.readFrom = max(s.readFrom, min(p.watermark, covered))
 	if covered >= s.lastCandidate || !s.busy {
 		s.candidates = 0 // all of them have been read
@@ -93,42 +98,35 @@ func (s *shard) skip(seq int64) {
 	}
 }
 
-// laneOf returns the lane of a key. It returns a new one for an event without a key.
-func (s *shard) laneOf(key string) *lane {
-	lane := s.lanes[key]
-	if lane == nil {
-		lane = newLane(s, key)
-		if key != "" {
-			s.lanes[key] = lane
+// allLanes yields the lanes that have a key. The loop must not dispose of any.
+func (s *shard) allLanes(yield func(*lane) bool) {
+	for _, lanes := range s.lanes {
+		for _, lane := range lanes {
+			if !yield(lane) {
+				return
+			}
 		}
 	}
-	return lane
 }
 
-func newLane(s *shard, key string) *lane { return &lane{shard: s, key: key} }
-
-// admit reports whether an event can be published now. If not, its lane notes that it was skipped.
-func (s *shard) admit(i *eventstore.Item, full bool) bool {
-	key := i.OrderingKey()
-	if key == "" {
-		return !i.NotDue && !full
-	}
-	lane := s.lanes[key]
-	if s.candidates == 0 && lane.heads(i) {
-		lane.head = 0 // its successors follow it in this read
-	}
-	switch {
-	case lane.skips():
-		if i.Seq != lane.head {
-			lane.skip(i.Seq)
+// find returns the lane of a key, or nil.
+func (s *shard) find(key ordering.Key) *lane {
+	for _, lane := range s.lanes[key.Text] {
+		if lane.key == key {
+			return lane
 		}
-		return false
-	case i.NotDue:
-		s.laneOf(key).head = i.Seq
-		return false
-	case full:
-		s.laneOf(key).skipUntilRewind(i.Seq)
-		return false
 	}
-	return true
+	return nil
+}
+
+// laneOf returns the lane of a key. It returns a new one for an event without a key.
+func (s *shard) laneOf(key ordering.Key) *lane {
+	found := s.find(key)
+	if found == nil {
+		found = &lane{shard: s, key: key}
+		if key.Text != "" {
+			s.lanes[key.Text] = append(s.lanes[key.Text], found)
+		}
+	}
+	return found
 }

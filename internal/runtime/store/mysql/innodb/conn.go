@@ -36,13 +36,21 @@ type Conn struct {
 func (c Conn) ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error) {
 	start := time.Now()
 	result, err := execOn(ctx, c.Querier, query, args)
-	// The monotonic clock stops while a machine is suspended, and the wall clock can be set back.
-	took := max(time.Since(start), time.Since(start.Round(0)))
+	took := elapsedSince(start)
+	if p := placesOf(c.Querier); p != nil && err == nil {
+		err = p.noteInsert(query, args, result, start)
+	}
 	if err != nil || took < autoinc.SlowInsert ||
 		!strings.Contains(query, "INSERT INTO `"+c.Prefix+"outbox` ") {
 		return result, err
 	}
 	return result, c.report(ctx, query, result)
+}
+
+// elapsedSince asks both clocks. The monotonic one stops while a machine is suspended, and the wall
+// clock can be set back.
+func elapsedSince(start time.Time) time.Duration {
+	return max(time.Since(start), time.Since(start.Round(0)))
 }
 
 // report calls ReportSlow. The seqs of INSERT … VALUES are evenly spaced, so it does not read the

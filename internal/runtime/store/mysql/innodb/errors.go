@@ -13,6 +13,8 @@ import (
 const (
 	recordChanged = "1020" // with MariaDB's innodb_snapshot_isolation
 	duplicateKey  = "1062"
+	tableDenied   = "1142"
+	columnDenied  = "1143"
 	noSuchTable   = "1146"
 	noVariable    = "1193"
 	lockTimeout   = "1205"

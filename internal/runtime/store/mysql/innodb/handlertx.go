@@ -46,7 +46,8 @@ func (s *Server) begin(
 		end, stop := handlertx.Expire(ctx, tx)
 		defer stop()
 		defer func() { _ = tx.Rollback() }() // without effect after a commit
-		own.tx = tx
+		own.tx, own.places.server = tx, s
+		mysqlwatch.Do(conn.Conn, func(c *mysqlwatch.Conn) { c.Hook = &own.places })
 		running.Store(tx, own)
 		defer running.Delete(tx)
 		return f(handlerTx{tx: tx, conn: conn, strict: o.isolation != readCommitted, end: end})
@@ -189,6 +190,9 @@ var errHiddenRollback error = commitError{handlertx.ErrEnded}
 func (t handlerTx) Commit(ctx context.Context) error {
 	if err := t.unlessDeferred(ctx, handlertx.Release); err != nil {
 		return err
+	}
+	if err := ownTxOf(t.tx).places.BeforeCommit(ctx, execIn(t.tx)); err != nil {
+		return commitError{err}
 	}
 	if t.marker != nil {
 		t.marker.beginCommit()

@@ -2,21 +2,23 @@ package innodb
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
+	"database/sql"
+	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/convert"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/mysqlwatch"
 )
 
-// keyHash is the primary key of a row of outbox_key. Every release must compute the same hash, or
+// keyHash is the primary key of a row of outbox_key. Every release must compute the same hashes, or
 // its replicas would not wait for those of another.
 type keyHash [16]byte
 
@@ -25,108 +27,135 @@ func hashKey(parts ...string) keyHash {
 	return keyHash(sum[:])
 }
 
-// LockEventKeys locks the keys of the ordered events until the transaction ends. It must precede
-// their INSERT, which then takes its seqs after every earlier writer of those keys has committed.
-// The topic is no part of the lock, because the relay keeps a key's order across topics.
-func (c Conn) LockEventKeys(ctx context.Context, rows []storage.Row) error {
-	var hashes []keyHash
-	for i := range rows {
-		if r := &rows[i]; eventstore.IsOrdered(r) {
-			hashes = append(hashes, hashKey("event", r.Key))
-		}
-	}
-	return c.lockKeys(ctx, hashes)
+// orderedTable is the outbox or the table of jobs.
+type orderedTable struct {
+	name    string
+	hasJobs bool
 }
 
-// LockJobKeys is LockEventKeys for jobs.
-func (c Conn) LockJobKeys(ctx context.Context, keys []jobstore.Key) error {
-	hashOf := func(k jobstore.Key) keyHash { return hashKey("job", k.Queue, k.Key) }
-	return c.lockKeys(ctx, convert.Map(keys, hashOf))
+// hashes returns the two locks of a key. Every writer takes the first. A writer that locks at its
+// commit also takes the second, which keeps the order across tenants and, for events, across topics.
+func (t orderedTable) hashes(k ordering.Key) (own, shared keyHash) {
+	if t.hasJobs {
+		return hashKey("job", k.Tenant, k.Topic, k.Text), hashKey("jobs", k.Topic, k.Text)
+	}
+	return hashKey("event", k.Tenant, k.Topic, k.Text), hashKey("events", k.Text)
 }
 
-// lockKeys takes the locks in the order of their hashes, so that two calls cannot deadlock. It does
-// not remember them for the next call, because a rollback to a savepoint can release them.
-func (c Conn) lockKeys(ctx context.Context, hashes []keyHash) error {
-	slices.SortFunc(hashes, func(a, b keyHash) int { return bytes.Compare(a[:], b[:]) })
+// OrderEvents must precede the INSERT of events with the given keys. Their seqs then follow those of
+// every writer of the keys that commits earlier.
+func (s *Server) OrderEvents(ctx context.Context, conn Querier, keys []ordering.Key) error {
+	return s.order(ctx, conn, orderedTable{name: s.prefix + "outbox"}, keys)
+}
 
-	// A row may have been inserted or deleted since the transaction's snapshot.
-	conn := Querier(Latest{c.Querier})
-	if own := ownTxOf(c.Querier); own != nil && !own.server.settings.Load().checksSnapshots() {
-		conn = c.Querier
+// OrderJobs is OrderEvents for jobs.
+func (s *Server) OrderJobs(ctx context.Context, conn Querier, keys []ordering.Key) error {
+	return s.order(ctx, conn, s.jobTable(), keys)
+}
+
+func (s *Server) jobTable() orderedTable {
+	return orderedTable{name: cmp.Or(s.prefixes.jobs, s.prefix) + "job", hasJobs: true}
+}
+
+// PlacesJobsAtCommit reports whether OrderJobs has left its locks to the commit of conn.
+func (s *Server) PlacesJobsAtCommit(conn Querier) bool {
+	p := placesOf(conn)
+	if p == nil {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.find(s.jobTable()) != nil
+}
+
+// order leaves the locks to the commit if the store will see it, and otherwise takes them now. It
+// does not remember the latter for the next call, because a rollback to a savepoint can release them.
+func (s *Server) order(ctx context.Context, conn Querier, t orderedTable, keys []ordering.Key) error {
+	if len(keys) == 0 {
+		return nil
+	}
+	own, shared := make([]keyHash, len(keys)), make([]keyHash, len(keys))
+	for n, k := range keys {
+		own[n], shared[n] = t.hashes(k)
 	}
 
-	for chunk := range slices.Chunk(slices.Compact(hashes), maxJoinedRows) {
-		values := convert.Map(chunk, func(h keyHash) string { return fmt.Sprintf("(X'%x')", h) })
-		statement := "INSERT INTO `" + c.Prefix + "outbox_key` (hash) VALUES " +
-			strings.Join(values, ", ") + " ON DUPLICATE KEY UPDATE hash = hash"
-		if err := exec(ctx, conn, statement); err != nil {
+	tx, mayWait := conn.(*sql.Tx)
+	if mayWait {
+		var err error
+		if mayWait, err = s.mayRenumber(ctx, conn, t); err != nil {
 			return err
 		}
 	}
-	return nil
-}
-
-const (
-	// keptKeyLocks is roughly how many rows PruneKeyLocks leaves. If the writer of a new row rolls
-	// back, its waiters lock the gap around that row, and many rows keep each gap narrow.
-	keptKeyLocks = 100_000
-	// prunedKeyLocks is how many rows one transaction of PruneKeyLocks deletes.
-	prunedKeyLocks = 1000
-)
-
-// PruneKeyLocks deletes unlocked rows of outbox_key if there are many. It chooses them at random,
-// so that the remaining rows are spread evenly.
-func (s *Server) PruneKeyLocks(ctx context.Context) error {
-	var rows int
-	query := "SELECT count(*) FROM `" + s.prefix + "outbox_key`"
-	if err := s.pool.QueryRowContext(ctx, query).Scan(&rows); err != nil {
-		return err
-	}
-	if rows < keptKeyLocks+prunedKeyLocks {
+	if p := placesOf(conn); mayWait && p != nil && p.server.prefix == s.prefix {
+		p.add(t, own, shared)
 		return nil
 	}
 
-	keptShare := float64(keptKeyLocks) / float64(rows)
-	for after := ""; ; {
-		var deleted []string
-		err := s.Write(ctx, func(conn Querier) (err error) {
-			deleted, err = s.deleteKeyLocks(ctx, conn, after, keptShare)
-			return err
-		})
-		if err != nil || len(deleted) < prunedKeyLocks {
-			return err
-		}
-		after = deleted[len(deleted)-1]
+	p := &places{server: s, tx: tx}
+	offer := &mysqlwatch.Offer{Hook: p}
+	if mayWait {
+		ctx = offer.In(ctx)
 	}
+	// The seqs are not known yet, so the next writer that locks at its commit renumbers its rows.
+	locks := sorted(appendLocks(nil, own, math.MaxInt64))
+	_, err := s.lockKeys(ctx, Latest{conn}, locks, "VALUES(place)")
+	if offer.IsAccepted {
+		hooked.Store(tx, p)
+		p.add(t, own, shared)
+	}
+	return err
 }
 
-// deleteKeyLocks deletes one batch of the rows that follow a hash, and returns their hashes in
-// order. All hashes are hexadecimal.
-func (s *Server) deleteKeyLocks(
-	ctx context.Context, conn Querier, after string, keptShare float64,
-) (hashes []string, _ error) {
-	table := "`" + s.prefix + "outbox_key`"
-	rows, err := conn.QueryContext(ctx, fmt.Sprintf("SELECT hash FROM %s "+
-		"WHERE hash > X'%s' AND RAND() >= %f ORDER BY hash LIMIT %d FOR UPDATE SKIP LOCKED",
-		table, after, keptShare, prunedKeyLocks))
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = rows.Close() }()
-	for rows.Next() {
-		var hash []byte
-		if err := rows.Scan(&hash); err != nil {
-			return nil, err
-		}
-		hashes = append(hashes, hex.EncodeToString(hash))
-	}
-	if err := rows.Err(); err != nil || len(hashes) == 0 {
-		return nil, err
-	}
+// keyLock is a row of outbox_key.
+type keyLock struct {
+	hash  keyHash
+	place int64
+}
 
-	// DELETE … IN may scan the table, and would then wait for the rows that enqueues have locked.
-	list, _ := json.Marshal(hashes) // cannot fail on strings
-	return hashes, exec(ctx, conn, fmt.Sprintf("DELETE t FROM JSON_TABLE('%s', '$[*]' COLUMNS "+
-		"(hash CHAR(32) CHARACTER SET ascii PATH '$')) j "+
-		"STRAIGHT_JOIN %s t FORCE INDEX (PRIMARY) ON t.hash = UNHEX(j.hash)", list, table))
+func appendLocks(locks []keyLock, hashes []keyHash, place int64) []keyLock {
+	for _, hash := range hashes {
+		locks = append(locks, keyLock{hash, place})
+	}
+	return locks
+}
+
+// sorted returns the locks in the order of their hashes, so that two calls cannot deadlock.
+func sorted(locks []keyLock) []keyLock {
+	slices.SortFunc(locks, func(a, b keyLock) int { return bytes.Compare(a.hash[:], b.hash[:]) })
+	return slices.Compact(locks)
+}
+
+// maxLockedKeys limits the rows of one statement to about 350 kB of text.
+const maxLockedKeys = 5000
+
+// lockKeys takes locks in their order, and sets the column place of an existing row to an
+// expression. It reports whether that expression has called LAST_INSERT_ID.
+func (s *Server) lockKeys(
+	ctx context.Context, conn Querier, locks []keyLock, place string,
+) (hasSetID bool, _ error) {
+	for chunk := range slices.Chunk(locks, maxLockedKeys) {
+		if err := ctx.Err(); err != nil {
+			return false, err
+		}
+		values := convert.Map(chunk, func(l keyLock) string {
+			return fmt.Sprintf("(X'%x', %d, UNIX_TIMESTAMP())", l.hash, l.place)
+		})
+		result, err := conn.ExecContext(ctx, "INSERT INTO `"+s.prefix+"outbox_key` "+
+			"(hash, place, used_at) VALUES "+strings.Join(values, ", ")+
+			" ON DUPLICATE KEY UPDATE place = "+place+", used_at = VALUES(used_at)")
+		switch {
+		case is(err, lockTimeout):
+			return false, fmt.Errorf("%w: %w", handlertx.ErrKeyLocked, err)
+		case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
+			return false, fmt.Errorf("%w: %w", handlertx.ErrKeyLocked, ctx.Err())
+		case err != nil:
+			return false, err
+		}
+		id, err := result.LastInsertId()
+		if err != nil {
+			return false, err
+		}
+		hasSetID = hasSetID || id != 0
+	}
+	return hasSetID, nil
 }

@@ -21,6 +21,7 @@ type ownTx struct {
 	claimed   atomic.Pointer[[]any] // the primary key of the last row that it added to the inbox
 
 	batchReset string // see currentSettings; empty until a batch has begun
+	places     places
 }
 
 // ownTxOf returns nil unless q is a running transaction that a store began.

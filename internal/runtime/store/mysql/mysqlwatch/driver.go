@@ -39,6 +39,9 @@ func isBare(conn driver.Conn) bool {
 func (c *Conn) ExecContext(
 	ctx context.Context, text string, args []driver.NamedValue,
 ) (driver.Result, error) {
+	if c.acceptOffer(ctx) {
+		return noResult{}, nil
+	}
 	if err := c.precede(ctx, text); err != nil {
 		return nil, err
 	}

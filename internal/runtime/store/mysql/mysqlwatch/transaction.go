@@ -19,8 +19,8 @@ const (
 	saveWitness = "SAVEPOINT outboxgen_witness"
 )
 
-// BeginTx implements driver.ConnBeginTx. A store's transaction has no options.
-func (c *Conn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, error) {
+// begin begins a transaction. A store's transaction has no options.
+func (c *Conn) begin(ctx context.Context, o driver.TxOptions) (driver.Tx, error) {
 	c.failure, c.refusal, c.Delayed = nil, nil, ""
 	c.Guarded = !c.Deferred || c.IsMariaDB
 	if c.Deferred && c.SharesRoundTrips() {
@@ -166,23 +166,24 @@ func (c *Conn) send(ctx context.Context, statements ...string) error {
 	}
 
 	for _, statement := range statements {
-		_, err := c.Conn.ExecContext(ctx, statement, nil)
-		if err == driver.ErrSkip {
-			err = c.sendPrepared(ctx, statement)
-		}
-		if err != nil {
+		if _, err := c.exec(ctx, statement); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// sendPrepared runs a statement through an inner wrapper that can only run prepared ones.
-func (c *Conn) sendPrepared(ctx context.Context, statement string) error {
+// exec runs a statement, also through an inner wrapper that can only run prepared ones.
+func (c *Conn) exec(ctx context.Context, statement string) (driver.Result, error) {
+	result, err := c.Conn.ExecContext(ctx, statement, nil)
+	if err != driver.ErrSkip {
+		return result, err
+	}
+
 	prepared, err := c.prepare(ctx, statement)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	_, err = prepared.ExecContext(ctx, nil)
-	return errors.Join(err, prepared.Close())
+	result, err = prepared.ExecContext(ctx, nil)
+	return result, errors.Join(err, prepared.Close())
 }

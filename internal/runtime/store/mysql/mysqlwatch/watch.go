@@ -16,6 +16,9 @@
 //
 // On both servers, the deferral ends before the first statement that is not plain. From then on,
 // the session is in the same state as an ordinary connection's.
+//
+// A watched connection also shows the store the commit of a transaction that a user has begun, so
+// that the store can lock its keys last; see [Hook].
 package mysqlwatch
 
 import (
@@ -47,6 +50,10 @@ type Conn struct {
 	// Closing restores the session in the round trip of COMMIT, if the deferral lasts until then.
 	// The store sets both if SharesRoundTrips reports true.
 	Opening, Closing string
+	// Hook belongs to the running transaction, and may be nil.
+	Hook Hook
+
+	isInTransaction bool
 
 	isBare  bool
 	failure error // of a statement, until it is known whether the transaction survived
@@ -84,6 +91,14 @@ func (c *Conn) note(err error) error {
 
 // precede sends whatever must come before a statement.
 func (c *Conn) precede(ctx context.Context, statement string) error {
+	if err := c.guardBefore(ctx, statement); err != nil {
+		return err
+	}
+	return c.callHookBefore(ctx, statement)
+}
+
+// guardBefore ends the deferral if a statement needs the guard.
+func (c *Conn) guardBefore(ctx context.Context, statement string) error {
 	if !c.Deferred && !c.Restored {
 		return nil
 	}

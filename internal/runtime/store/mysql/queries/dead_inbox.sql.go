@@ -21,15 +21,16 @@ func (s *Statements) AddDeadMessage(p query.AddDeadMessageParams) query.Statemen
 		convert.BytesToNullText(p.Headers), convert.OptionalIDToBytes(p.CausationID),
 		convert.TimeToInt64(p.CreatedAt), convert.IntToInt64(p.Attempts), p.LastError,
 		convert.BoolToInt64(p.Blocking), convert.OptionalIDToBytes(p.ReplayID),
+		p.KeyTenant,
 	)
 }
 
 const addDeadMessage = `-- name: AddDeadMessage :exec
 INSERT INTO ` + "`" + `zqinbox_inbox_dead` + "`" + ` (consumer, event_id, type, version, source, topic, ` + "`" + `key` + "`" + `, payload, content_type, headers,
-    causation_id, created_at, attempts, last_error, blocking, replay_id)
+    causation_id, created_at, attempts, last_error, blocking, replay_id, key_tenant)
 VALUES (?, ?, ?, ?, ?, ?,
     ?, ?, ?, ?, ?, ?,
-    ?, ?, ?, ?)
+    ?, ?, ?, ?, ?)
 ON DUPLICATE KEY UPDATE attempts = GREATEST(attempts, VALUES(attempts)), last_error = VALUES(last_error),
     replaying = (replaying AND replays > 0), blocking = VALUES(blocking), replay_id = VALUES(replay_id)
 `
@@ -175,6 +176,7 @@ func (q *Queries) ListDeadMessages(ctx context.Context, p query.ListDeadMessages
 		Replaying   int64
 		Replays     int64
 		ReplayID    []byte
+		KeyTenant   string
 		Payload     []byte
 		Size        int64
 	}
@@ -182,7 +184,7 @@ func (q *Queries) ListDeadMessages(ctx context.Context, p query.ListDeadMessages
 		&c.Consumer, &c.Number, &c.EventID, &c.Type, &c.Version, &c.Source, &c.Topic,
 		&c.Key, &c.ContentType, &c.Headers, &c.CausationID, &c.CreatedAt, &c.Attempts,
 		&c.LastError, &c.DiedAt, &c.Blocking, &c.Replaying, &c.Replays, &c.ReplayID,
-		&c.Payload, &c.Size,
+		&c.KeyTenant, &c.Payload, &c.Size,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListDeadMessages(p), columns, func() *query.ListDeadMessagesRow {
 		return &query.ListDeadMessagesRow{
@@ -197,7 +199,8 @@ func (q *Queries) ListDeadMessages(ctx context.Context, p query.ListDeadMessages
 			Blocking:  convert.BoolFromInt64(c.Blocking),
 			Replaying: convert.BoolFromInt64(c.Replaying),
 			Replays:   convert.IntFromInt64(c.Replays),
-			ReplayID:  convert.IDFromBytes(c.ReplayID), Payload: c.Payload, Size: c.Size,
+			ReplayID:  convert.IDFromBytes(c.ReplayID), KeyTenant: c.KeyTenant,
+			Payload: c.Payload, Size: c.Size,
 		}
 	})
 }
@@ -217,7 +220,7 @@ func (s *Statements) ListDeadMessages(p query.ListDeadMessagesParams) query.Stat
 
 const listDeadMessages = `-- name: ListDeadMessages :many
 SELECT e.consumer, e.number, e.event_id, e.type, e.version, e.source, e.topic, e.key, e.content_type, e.headers,
-       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id,
+       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id, e.key_tenant,
        COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
         CAST(LENGTH(e.payload) AS SIGNED) AS size
 FROM ` + "`" + `zqinbox_inbox_dead` + "`" + ` e WHERE e.number > ? AND (CAST(? AS BINARY) = '' OR e.consumer = CAST(? AS BINARY))
@@ -256,6 +259,7 @@ func (q *Queries) ListWaitingMessages(ctx context.Context, p query.ListWaitingMe
 		Replaying   int64
 		Replays     int64
 		ReplayID    []byte
+		KeyTenant   string
 		Payload     []byte
 		Size        int64
 	}
@@ -263,7 +267,7 @@ func (q *Queries) ListWaitingMessages(ctx context.Context, p query.ListWaitingMe
 		&c.Consumer, &c.Number, &c.EventID, &c.Type, &c.Version, &c.Source, &c.Topic,
 		&c.Key, &c.ContentType, &c.Headers, &c.CausationID, &c.CreatedAt, &c.Attempts,
 		&c.LastError, &c.DiedAt, &c.Blocking, &c.Replaying, &c.Replays, &c.ReplayID,
-		&c.Payload, &c.Size,
+		&c.KeyTenant, &c.Payload, &c.Size,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListWaitingMessages(p), columns, func() *query.ListWaitingMessagesRow {
 		return &query.ListWaitingMessagesRow{
@@ -278,7 +282,8 @@ func (q *Queries) ListWaitingMessages(ctx context.Context, p query.ListWaitingMe
 			Blocking:  convert.BoolFromInt64(c.Blocking),
 			Replaying: convert.BoolFromInt64(c.Replaying),
 			Replays:   convert.IntFromInt64(c.Replays),
-			ReplayID:  convert.IDFromBytes(c.ReplayID), Payload: c.Payload, Size: c.Size,
+			ReplayID:  convert.IDFromBytes(c.ReplayID), KeyTenant: c.KeyTenant,
+			Payload: c.Payload, Size: c.Size,
 		}
 	})
 }
@@ -292,7 +297,7 @@ func (s *Statements) ListWaitingMessages(p query.ListWaitingMessagesParams) quer
 
 const listWaitingMessages = `-- name: ListWaitingMessages :many
 SELECT e.consumer, e.number, e.event_id, e.type, e.version, e.source, e.topic, e.key, e.content_type, e.headers,
-       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id,
+       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id, e.key_tenant,
        COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
         CAST(LENGTH(e.payload) AS SIGNED) AS size
 FROM ` + "`" + `zqinbox_inbox_dead` + "`" + ` e FORCE INDEX (inbox_dead_waiting)

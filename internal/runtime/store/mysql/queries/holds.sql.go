@@ -22,15 +22,17 @@ func (s *Statements) AddWaitingMessage(p query.AddWaitingMessageParams) query.St
 		convert.BytesToNullText(p.Headers), convert.OptionalIDToBytes(p.CausationID),
 		convert.TimeToInt64(p.CreatedAt), convert.IntToInt64(p.Attempts), p.LastError,
 		convert.BoolToInt64(p.Blocking), convert.OptionalIDToBytes(p.ReplayID),
+		p.KeyTenant,
 	)
 }
 
 const addWaitingMessage = `-- name: AddWaitingMessage :exec
 INSERT INTO ` + "`" + `zqinbox_inbox_dead` + "`" + ` (consumer, event_id, type, version, source, topic, ` + "`" + `key` + "`" + `, payload, content_type, headers,
-    causation_id, created_at, attempts, last_error, blocking, replay_id, replaying)
+    causation_id, created_at, attempts, last_error, blocking, replay_id, key_tenant, replaying)
 VALUES (?, ?, ?, ?, ?, ?,
     ?, ?, ?, ?,
-    ?, ?, ?, ?, ?, ?, 1)
+    ?, ?, ?, ?, ?, ?,
+    ?, 1)
 ON DUPLICATE KEY UPDATE attempts = attempts
 `
 
@@ -166,6 +168,7 @@ const hurryHolds = `-- name: HurryHolds :execrows
 UPDATE ` + "`" + `zqinbox_inbox_hold` + "`" + ` SET due_at = 0 WHERE head IN (/*SLICE:numbers*/?)
 `
 
+// Each line of passed has a topic, a space and a tenant, whose messages are left out.
 func (q *Queries) ListHeldByKey(ctx context.Context, p query.ListHeldByKeyParams) ([]*query.ListHeldByKeyRow, error) {
 	var c struct {
 		Consumer    string
@@ -187,6 +190,7 @@ func (q *Queries) ListHeldByKey(ctx context.Context, p query.ListHeldByKeyParams
 		Replaying   int64
 		Replays     int64
 		ReplayID    []byte
+		KeyTenant   string
 		Payload     []byte
 		Size        int64
 	}
@@ -194,7 +198,7 @@ func (q *Queries) ListHeldByKey(ctx context.Context, p query.ListHeldByKeyParams
 		&c.Consumer, &c.Number, &c.EventID, &c.Type, &c.Version, &c.Source, &c.Topic,
 		&c.Key, &c.ContentType, &c.Headers, &c.CausationID, &c.CreatedAt, &c.Attempts,
 		&c.LastError, &c.DiedAt, &c.Blocking, &c.Replaying, &c.Replays, &c.ReplayID,
-		&c.Payload, &c.Size,
+		&c.KeyTenant, &c.Payload, &c.Size,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListHeldByKey(p), columns, func() *query.ListHeldByKeyRow {
 		return &query.ListHeldByKeyRow{
@@ -209,7 +213,8 @@ func (q *Queries) ListHeldByKey(ctx context.Context, p query.ListHeldByKeyParams
 			Blocking:  convert.BoolFromInt64(c.Blocking),
 			Replaying: convert.BoolFromInt64(c.Replaying),
 			Replays:   convert.IntFromInt64(c.Replays),
-			ReplayID:  convert.IDFromBytes(c.ReplayID), Payload: c.Payload, Size: c.Size,
+			ReplayID:  convert.IDFromBytes(c.ReplayID), KeyTenant: c.KeyTenant,
+			Payload: c.Payload, Size: c.Size,
 		}
 	})
 }
@@ -217,18 +222,20 @@ func (q *Queries) ListHeldByKey(ctx context.Context, p query.ListHeldByKeyParams
 func (s *Statements) ListHeldByKey(p query.ListHeldByKeyParams) query.Statement {
 	return query.Bind(
 		s.listHeldByKey, p.MaxPayload, p.Key, p.Head, p.Consumer, p.Topic, p.Topic,
-		convert.IntToInt64(p.Count),
+		p.KeyTenant, p.KeyTenant, p.Passed, convert.IntToInt64(p.Count),
 	)
 }
 
 const listHeldByKey = `-- name: ListHeldByKey :many
 SELECT e.consumer, e.number, e.event_id, e.type, e.version, e.source, e.topic, e.key, e.content_type, e.headers,
-       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id,
+       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id, e.key_tenant,
        COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
         CAST(LENGTH(e.payload) AS SIGNED) AS size
 FROM ` + "`" + `zqinbox_inbox_dead` + "`" + ` e FORCE INDEX (inbox_dead_key, inbox_dead_waiting)
 WHERE e.key = ? AND e.number >= ? AND e.consumer = ? AND e.waiting = 1 AND e.blocking
   AND (e.topic = ? OR ? = '')
+  AND (CAST(? AS BINARY) = '' OR e.key_tenant = '' OR e.key_tenant = CAST(? AS BINARY))
+  AND INSTR(CAST(? AS BINARY), CONCAT(CHAR(10), e.topic, ' ', e.key_tenant, CHAR(10))) = 0
 ORDER BY e.number LIMIT ?
 `
 
@@ -277,6 +284,7 @@ func (q *Queries) ListMessagesByEvent(ctx context.Context, p query.ListMessagesB
 		Replaying   int64
 		Replays     int64
 		ReplayID    []byte
+		KeyTenant   string
 		Payload     []byte
 		Size        int64
 	}
@@ -284,7 +292,7 @@ func (q *Queries) ListMessagesByEvent(ctx context.Context, p query.ListMessagesB
 		&c.Consumer, &c.Number, &c.EventID, &c.Type, &c.Version, &c.Source, &c.Topic,
 		&c.Key, &c.ContentType, &c.Headers, &c.CausationID, &c.CreatedAt, &c.Attempts,
 		&c.LastError, &c.DiedAt, &c.Blocking, &c.Replaying, &c.Replays, &c.ReplayID,
-		&c.Payload, &c.Size,
+		&c.KeyTenant, &c.Payload, &c.Size,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListMessagesByEvent(p), columns, func() *query.ListMessagesByEventRow {
 		return &query.ListMessagesByEventRow{
@@ -299,7 +307,8 @@ func (q *Queries) ListMessagesByEvent(ctx context.Context, p query.ListMessagesB
 			Blocking:  convert.BoolFromInt64(c.Blocking),
 			Replaying: convert.BoolFromInt64(c.Replaying),
 			Replays:   convert.IntFromInt64(c.Replays),
-			ReplayID:  convert.IDFromBytes(c.ReplayID), Payload: c.Payload, Size: c.Size,
+			ReplayID:  convert.IDFromBytes(c.ReplayID), KeyTenant: c.KeyTenant,
+			Payload: c.Payload, Size: c.Size,
 		}
 	})
 }
@@ -313,14 +322,14 @@ func (s *Statements) ListMessagesByEvent(p query.ListMessagesByEventParams) quer
 
 const listMessagesByEvent = `-- name: ListMessagesByEvent :many
 SELECT e.consumer, e.number, e.event_id, e.type, e.version, e.source, e.topic, e.key, e.content_type, e.headers,
-       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id,
+       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id, e.key_tenant,
        COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
         CAST(LENGTH(e.payload) AS SIGNED) AS size
 FROM ` + "`" + `zqinbox_inbox_dead` + "`" + ` e FORCE INDEX (PRIMARY)
 WHERE e.consumer = ? AND e.event_id IN (/*SLICE:ids*/?) ORDER BY e.number LIMIT ?
 `
 
-// Finds the holds whose first message has been replayed, parked or deleted.
+// Finds the holds and the backoffs whose first message has been replayed, parked or deleted.
 func (q *Queries) ListResolvedHeads(ctx context.Context, consumer string) ([]int64, error) {
 	var c struct {
 		Head int64
@@ -332,13 +341,16 @@ func (q *Queries) ListResolvedHeads(ctx context.Context, consumer string) ([]int
 }
 
 func (s *Statements) ListResolvedHeads(consumer string) query.Statement {
-	return query.Bind(s.listResolvedHeads, consumer)
+	return query.Bind(s.listResolvedHeads, consumer, consumer)
 }
 
 const listResolvedHeads = `-- name: ListResolvedHeads :many
 SELECT h.head FROM ` + "`" + `zqinbox_inbox_hold` + "`" + ` h
 WHERE h.consumer = ? AND h.due_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))
   AND NOT EXISTS (SELECT 1 FROM ` + "`" + `zqinbox_inbox_dead` + "`" + ` d WHERE d.number = h.head AND d.blocking)
+UNION
+SELECT b.head FROM ` + "`" + `zqinbox_inbox_backoff` + "`" + ` b
+WHERE b.consumer = ? AND NOT EXISTS (SELECT 1 FROM ` + "`" + `zqinbox_inbox_dead` + "`" + ` d WHERE d.number = b.head AND d.blocking)
 LIMIT 5000
 `
 
@@ -409,7 +421,8 @@ const parkHeldMessages = `-- name: ParkHeldMessages :execrows
 UPDATE ` + "`" + `zqinbox_inbox_dead` + "`" + ` d SET blocking = 0, replaying = 0, replays = 0, last_error = COALESCE(NULLIF(last_error, ''), 'parked by an operator')
 WHERE d.number IN (/*SLICE:numbers*/?) AND ((d.blocking AND d.replaying AND d.replays = 0) OR d.blocking = 0 AND d.replays > 0
     OR d.blocking AND (d.consumer, d.event_id) IN (SELECT g.consumer, g.event_id FROM (
-        SELECT DISTINCT f.consumer, f.event_id FROM ` + "`" + `zqinbox_inbox_hold` + "`" + ` h JOIN ` + "`" + `zqinbox_inbox_dead` + "`" + ` f ON f.number = h.head) AS g))
+        SELECT DISTINCT f.consumer, f.event_id
+        FROM (SELECT i.head FROM ` + "`" + `zqinbox_inbox_hold` + "`" + ` i UNION ALL SELECT b.head FROM ` + "`" + `zqinbox_inbox_backoff` + "`" + ` b) AS h JOIN ` + "`" + `zqinbox_inbox_dead` + "`" + ` f ON f.number = h.head) AS g))
 `
 
 func (q *Queries) ReadHold(ctx context.Context, p query.ReadHoldParams) (*query.ReadHoldRow, error) {

@@ -209,14 +209,14 @@ func (s *Statements) FindBlockedJobs(seqs []int64) query.Statement {
 const findBlockedJobs = `-- name: FindBlockedJobs :many
 SELECT j.seq FROM ` + "`" + `zqjobs_job` + "`" + ` j FORCE INDEX (PRIMARY) WHERE j.seq IN (/*SLICE:seqs*/?) AND j.key <> '' AND (
     (SELECT e.seq FROM ` + "`" + `zqjobs_job` + "`" + ` e FORCE INDEX (job_key) WHERE e.key = j.key AND e.queue = j.queue AND e.state = CAST('running' AS BINARY)
-        ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1) IS NOT NULL
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM ` + "`" + `zqjobs_job` + "`" + ` e FORCE INDEX (job_key) WHERE e.key = j.key AND e.queue = j.queue AND e.state = CAST('ready' AS BINARY)
-        ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1) < j.seq
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1) < j.seq
     OR (SELECT o.seq FROM ` + "`" + `zqjobs_job_hold` + "`" + ` o FORCE INDEX (job_hold_key) WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
         AND (SELECT count(*) FROM ` + "`" + `zqjobs_job` + "`" + ` d WHERE d.seq = o.seq AND d.fence = o.fence
-        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome))) = 1 LIMIT 1) IS NOT NULL
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome)) AND (d.key_tenant = j.key_tenant OR d.key_tenant = '' OR j.key_tenant = '')) = 1 LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM ` + "`" + `zqjobs_job` + "`" + ` e FORCE INDEX (job_key) WHERE e.key = j.key AND e.queue = j.queue AND e.state = CAST('blocked' AS BINARY)
-        ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1) < j.seq)
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1) < j.seq)
 ORDER BY j.seq
 `
 
@@ -248,6 +248,7 @@ func (q *Queries) FindJobHolder(ctx context.Context, uniqueKey storage.ID) ([]*q
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          []byte
 		Queue       string
@@ -266,15 +267,16 @@ func (q *Queries) FindJobHolder(ctx context.Context, uniqueKey storage.ID) ([]*q
 		ReadAt      int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.State,
-		&c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile, &c.Headers,
-		&c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs, &c.ReadAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.State, &c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile,
+		&c.Headers, &c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs,
+		&c.ReadAt,
 	}
 	return query.Many(ctx, q.conn, q.statements.FindJobHolder(uniqueKey), columns, func() *query.FindJobHolderRow {
 		return &query.FindJobHolderRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
-			ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type, State: c.State,
-			Priority:  convert.IntFromInt64(c.Priority),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
+			State: c.State, Priority: convert.IntFromInt64(c.Priority),
 			Attempts:  convert.IntFromInt64(c.Attempts),
 			Cancel:    convert.BoolFromInt64(c.Cancel),
 			UniqueKey: convert.IDFromBytes(c.UniqueKey), UniqueWhile: c.UniqueWhile,
@@ -292,7 +294,7 @@ func (s *Statements) FindJobHolder(uniqueKey storage.ID) query.Statement {
 }
 
 const findJobHolder = `-- name: FindJobHolder :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AS SIGNED) AS read_at
 FROM ` + "`" + `zqjobs_job_unique` + "`" + ` u STRAIGHT_JOIN ` + "`" + `zqjobs_job` + "`" + ` j ON j.id = u.id WHERE u.unique_key = ?
 `
@@ -394,6 +396,7 @@ func (q *Queries) GetJobs(ctx context.Context, p query.GetJobsParams) ([]*query.
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          []byte
 		Queue       string
@@ -413,14 +416,14 @@ func (q *Queries) GetJobs(ctx context.Context, p query.GetJobsParams) ([]*query.
 		Size        int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.Version,
-		&c.Attempts, &c.State, &c.Cancel, &c.Cursor, &c.LastError, &c.Headers,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.Version, &c.Attempts, &c.State, &c.Cancel, &c.Cursor, &c.LastError, &c.Headers,
 		&c.CreatedAt, &c.AvailableAt, &c.Payload, &c.Result, &c.Failure, &c.Size,
 	}
 	return query.Many(ctx, q.conn, q.statements.GetJobs(p), columns, func() *query.GetJobsRow {
 		return &query.GetJobsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
-			ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
 			Version:  convert.IntFromInt64(c.Version),
 			Attempts: convert.IntFromInt64(c.Attempts), State: c.State,
 			Cancel: convert.BoolFromInt64(c.Cancel), Cursor: c.Cursor, LastError: c.LastError,
@@ -439,7 +442,7 @@ func (s *Statements) GetJobs(p query.GetJobsParams) query.Statement {
 }
 
 const getJobs = `-- name: GetJobs :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
        j.created_at, j.available_at, COALESCE(IF(CAST(? AS SIGNED), NULL, ''), j.payload) AS payload,
        COALESCE(IF(CAST(? AS SIGNED), NULL, ''), j.result) AS result,
        COALESCE(IF(CAST(? AS SIGNED), NULL, ''), j.failure) AS failure,
@@ -470,6 +473,7 @@ func (q *Queries) HoldJob(ctx context.Context, seq int64) ([]*query.HoldJobRow, 
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          []byte
 		Queue       string
@@ -488,15 +492,16 @@ func (q *Queries) HoldJob(ctx context.Context, seq int64) ([]*query.HoldJobRow, 
 		ReadAt      int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.State,
-		&c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile, &c.Headers,
-		&c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs, &c.ReadAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.State, &c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile,
+		&c.Headers, &c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs,
+		&c.ReadAt,
 	}
 	return query.Many(ctx, q.conn, q.statements.HoldJob(seq), columns, func() *query.HoldJobRow {
 		return &query.HoldJobRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
-			ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type, State: c.State,
-			Priority:  convert.IntFromInt64(c.Priority),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
+			State: c.State, Priority: convert.IntFromInt64(c.Priority),
 			Attempts:  convert.IntFromInt64(c.Attempts),
 			Cancel:    convert.BoolFromInt64(c.Cancel),
 			UniqueKey: convert.IDFromBytes(c.UniqueKey), UniqueWhile: c.UniqueWhile,
@@ -512,7 +517,7 @@ func (s *Statements) HoldJob(seq int64) query.Statement {
 }
 
 const holdJob = `-- name: HoldJob :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AS SIGNED) AS read_at
 FROM ` + "`" + `zqjobs_job` + "`" + ` j WHERE j.seq = ? FOR UPDATE
 `
@@ -522,25 +527,25 @@ func (q *Queries) InsertJob(ctx context.Context, p query.InsertJobParams) (int64
 	return q.statements.own.InsertJob(ctx, q.conn, OwnInsertJobParams{
 		ID: convert.IDToBytes(p.ID), Queue: p.Queue, Type: p.Type,
 		Version: convert.IntToInt64(p.Version), Priority: convert.IntToInt64(p.Priority),
-		Key: p.Key, UniqueKey: convert.OptionalIDToBytes(p.UniqueKey),
-		UniqueWhile: p.UniqueWhile, Payload: p.Payload, Headers: p.Headers,
-		RetentionUs: p.RetentionUs, DueAt: convert.TimeToInt64(p.DueAt),
-		DelayUs: p.DelayUs,
+		Key: p.Key, KeyTenant: p.KeyTenant,
+		UniqueKey: convert.OptionalIDToBytes(p.UniqueKey), UniqueWhile: p.UniqueWhile,
+		Payload: p.Payload, Headers: p.Headers, RetentionUs: p.RetentionUs,
+		DueAt: convert.TimeToInt64(p.DueAt), DelayUs: p.DelayUs,
 	})
 }
 
 func (s *Statements) InsertJob(p query.InsertJobParams) query.Statement {
 	return query.Bind(
 		s.insertJob, convert.IDToBytes(p.ID), p.Queue, p.Type,
-		convert.IntToInt64(p.Version), convert.IntToInt64(p.Priority), p.Key,
+		convert.IntToInt64(p.Version), convert.IntToInt64(p.Priority), p.Key, p.KeyTenant,
 		convert.OptionalIDToBytes(p.UniqueKey), p.UniqueWhile, p.Payload, p.Headers,
 		p.RetentionUs, convert.TimeToInt64(p.DueAt), p.DelayUs,
 	)
 }
 
 const insertJob = `-- name: InsertJob :execrows
-INSERT INTO ` + "`" + `zqjobs_job` + "`" + ` (id, queue, type, version, priority, ` + "`" + `key` + "`" + `, unique_key, unique_while, payload, headers, retention_us, available_at)
-VALUES (?, ?, ?, ?, ?, ?, ?,
+INSERT INTO ` + "`" + `zqjobs_job` + "`" + ` (id, queue, type, version, priority, ` + "`" + `key` + "`" + `, key_tenant, unique_key, unique_while, payload, headers, retention_us, available_at)
+VALUES (?, ?, ?, ?, ?, ?, ?, ?,
         ?, ?, ?, ?,
         GREATEST(CAST(? AS SIGNED), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(? AS SIGNED)))
 ON DUPLICATE KEY UPDATE duplicates = duplicates + 1
@@ -565,6 +570,7 @@ type InsertJobsParams struct {
 	Version     int64
 	Priority    int64
 	Key         string
+	KeyTenant   string
 	UniqueKey   storage.ID // zero for none
 	UniqueWhile string
 	Payload     []byte
@@ -578,7 +584,7 @@ type InsertJobsParams struct {
 func (q *Queries) InsertJobs(ctx context.Context, p InsertJobsParams) error {
 	return q.statements.own.InsertJobs(ctx, q.conn, OwnInsertJobsParams{
 		ID: convert.IDToBytes(p.ID), Queue: p.Queue, Type: p.Type, Version: p.Version,
-		Priority: p.Priority, Key: p.Key,
+		Priority: p.Priority, Key: p.Key, KeyTenant: p.KeyTenant,
 		UniqueKey: convert.OptionalIDToBytes(p.UniqueKey), UniqueWhile: p.UniqueWhile,
 		Payload: p.Payload, Headers: p.Headers, RetentionUs: p.RetentionUs,
 		DueAt: p.DueAt, DelayUs: p.DelayUs,
@@ -588,14 +594,14 @@ func (q *Queries) InsertJobs(ctx context.Context, p InsertJobsParams) error {
 func (s *Statements) InsertJobs(p InsertJobsParams) query.Statement {
 	return query.Bind(
 		s.insertJobs, convert.IDToBytes(p.ID), p.Queue, p.Type, p.Version, p.Priority,
-		p.Key, convert.OptionalIDToBytes(p.UniqueKey), p.UniqueWhile, p.Payload,
-		p.Headers, p.RetentionUs, p.DueAt, p.DelayUs,
+		p.Key, p.KeyTenant, convert.OptionalIDToBytes(p.UniqueKey), p.UniqueWhile,
+		p.Payload, p.Headers, p.RetentionUs, p.DueAt, p.DelayUs,
 	)
 }
 
 const insertJobs = `-- name: InsertJobs :exec
-INSERT INTO ` + "`" + `zqjobs_job` + "`" + ` (id, queue, type, version, priority, ` + "`" + `key` + "`" + `, unique_key, unique_while, payload, headers, retention_us, available_at)
-VALUES (?, ?, ?, ?, ?, ?, ?,
+INSERT INTO ` + "`" + `zqjobs_job` + "`" + ` (id, queue, type, version, priority, ` + "`" + `key` + "`" + `, key_tenant, unique_key, unique_while, payload, headers, retention_us, available_at)
+VALUES (?, ?, ?, ?, ?, ?, ?, ?,
         ?, ?, ?, ?,
         GREATEST(CAST(? AS SIGNED), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(? AS SIGNED)))
 `
@@ -622,6 +628,7 @@ func (q *Queries) InspectJob(ctx context.Context, id storage.ID) ([]*query.Inspe
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          []byte
 		Queue       string
@@ -640,15 +647,16 @@ func (q *Queries) InspectJob(ctx context.Context, id storage.ID) ([]*query.Inspe
 		ReadAt      int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.State,
-		&c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile, &c.Headers,
-		&c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs, &c.ReadAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.State, &c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile,
+		&c.Headers, &c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs,
+		&c.ReadAt,
 	}
 	return query.Many(ctx, q.conn, q.statements.InspectJob(id), columns, func() *query.InspectJobRow {
 		return &query.InspectJobRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
-			ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type, State: c.State,
-			Priority:  convert.IntFromInt64(c.Priority),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
+			State: c.State, Priority: convert.IntFromInt64(c.Priority),
 			Attempts:  convert.IntFromInt64(c.Attempts),
 			Cancel:    convert.BoolFromInt64(c.Cancel),
 			UniqueKey: convert.IDFromBytes(c.UniqueKey), UniqueWhile: c.UniqueWhile,
@@ -664,7 +672,7 @@ func (s *Statements) InspectJob(id storage.ID) query.Statement {
 }
 
 const inspectJob = `-- name: InspectJob :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AS SIGNED) AS read_at
 FROM ` + "`" + `zqjobs_job` + "`" + ` j WHERE j.id = ?
 `
@@ -688,15 +696,19 @@ SELECT CAST((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AS SIGNED) AS now
 
 func (q *Queries) ListDueJobs(ctx context.Context, p query.ListDueJobsParams) ([]*query.ListDueJobsRow, error) {
 	var c struct {
-		Seq     int64
-		Fence   int64
-		Key     string
-		Outcome string
+		Seq       int64
+		Fence     int64
+		Key       string
+		KeyTenant string
+		Outcome   string
 	}
-	columns := []any{&c.Seq, &c.Fence, &c.Key, &c.Outcome}
+	columns := []any{
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome,
+	}
 	return query.Many(ctx, q.conn, q.statements.ListDueJobs(p), columns, func() *query.ListDueJobsRow {
 		return &query.ListDueJobsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome,
 		}
 	})
 }
@@ -709,7 +721,7 @@ func (s *Statements) ListDueJobs(p query.ListDueJobsParams) query.Statement {
 }
 
 const listDueJobs = `-- name: ListDueJobs :many
-SELECT j.seq, j.fence, j.key, j.outcome FROM ` + "`" + `zqjobs_job` + "`" + ` j FORCE INDEX (job_due) WHERE j.queue = ? AND j.state = ?
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome FROM ` + "`" + `zqjobs_job` + "`" + ` j FORCE INDEX (job_due) WHERE j.queue = ? AND j.state = ?
   AND j.priority IN (1, 2, 3, 4) AND j.available_at <= (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(? AS SIGNED)
   AND j.available_at >= ? LIMIT ?
 `
@@ -717,15 +729,19 @@ SELECT j.seq, j.fence, j.key, j.outcome FROM ` + "`" + `zqjobs_job` + "`" + ` j 
 // ListDueJobs for either the cancelled jobs or the others.
 func (q *Queries) ListExpiredJobs(ctx context.Context, p query.ListExpiredJobsParams) ([]*query.ListExpiredJobsRow, error) {
 	var c struct {
-		Seq     int64
-		Fence   int64
-		Key     string
-		Outcome string
+		Seq       int64
+		Fence     int64
+		Key       string
+		KeyTenant string
+		Outcome   string
 	}
-	columns := []any{&c.Seq, &c.Fence, &c.Key, &c.Outcome}
+	columns := []any{
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome,
+	}
 	return query.Many(ctx, q.conn, q.statements.ListExpiredJobs(p), columns, func() *query.ListExpiredJobsRow {
 		return &query.ListExpiredJobsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome,
 		}
 	})
 }
@@ -738,7 +754,7 @@ func (s *Statements) ListExpiredJobs(p query.ListExpiredJobsParams) query.Statem
 }
 
 const listExpiredJobs = `-- name: ListExpiredJobs :many
-SELECT j.seq, j.fence, j.key, j.outcome FROM ` + "`" + `zqjobs_job` + "`" + ` j FORCE INDEX (job_due) WHERE j.queue = ? AND j.state = ? AND j.cancel = ?
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome FROM ` + "`" + `zqjobs_job` + "`" + ` j FORCE INDEX (job_due) WHERE j.queue = ? AND j.state = ? AND j.cancel = ?
   AND j.priority IN (1, 2, 3, 4) AND j.available_at <= (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(? AS SIGNED) LIMIT ?
 `
 
@@ -748,17 +764,18 @@ func (q *Queries) ListJobCandidates(ctx context.Context, p query.ListJobCandidat
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		Blocked     int64
 		AvailableAt int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.Blocked, &c.AvailableAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.Blocked, &c.AvailableAt,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListJobCandidates(p), columns, func() *query.ListJobCandidatesRow {
 		return &query.ListJobCandidatesRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
-			Blocked:     convert.BoolFromInt64(c.Blocked),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, Blocked: convert.BoolFromInt64(c.Blocked),
 			AvailableAt: convert.TimeFromInt64(c.AvailableAt),
 		}
 	})
@@ -773,7 +790,7 @@ func (s *Statements) ListJobCandidates(p query.ListJobCandidatesParams) query.St
 }
 
 const listJobCandidates = `-- name: ListJobCandidates :many
-SELECT j.seq, j.fence, j.key, j.outcome, CAST(0 AS SIGNED) AS blocked, j.available_at
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, CAST(0 AS SIGNED) AS blocked, j.available_at
 FROM ` + "`" + `zqjobs_job` + "`" + ` j FORCE INDEX (job_due)
 WHERE j.queue = CAST(? AS BINARY) AND j.state = 'ready' AND j.priority = ? AND j.type_name IN (/*SLICE:types*/?)
   AND (j.available_at > ? OR (j.available_at = ? AND j.seq > ?))
@@ -805,18 +822,23 @@ const listJobControls = `-- name: ListJobControls :many
 SELECT c.paused, c.last_tick, c.name FROM ` + "`" + `zqjobs_job_control` + "`" + ` c ORDER BY c.name
 `
 
-// Returns each key's first blocked job, unless another job holds the key.
+// Returns each key's first blocked job, and whether another job still holds it back.
 func (q *Queries) ListJobHeads(ctx context.Context, p query.ListJobHeadsParams) ([]*query.ListJobHeadsRow, error) {
 	var c struct {
-		Seq     int64
-		Fence   int64
-		Key     string
-		Outcome string
+		Seq       int64
+		Fence     int64
+		Key       string
+		KeyTenant string
+		Outcome   string
+		Held      int64
 	}
-	columns := []any{&c.Seq, &c.Fence, &c.Key, &c.Outcome}
+	columns := []any{
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.Held,
+	}
 	return query.Many(ctx, q.conn, q.statements.ListJobHeads(p), columns, func() *query.ListJobHeadsRow {
 		return &query.ListJobHeadsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, Held: convert.BoolFromInt64(c.Held),
 		}
 	})
 }
@@ -828,17 +850,17 @@ func (s *Statements) ListJobHeads(p query.ListJobHeadsParams) query.Statement {
 }
 
 const listJobHeads = `-- name: ListJobHeads :many
-SELECT j.seq, j.fence, j.key, j.outcome FROM (
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, CAST(COALESCE((SELECT e.seq FROM ` + "`" + `zqjobs_job` + "`" + ` e FORCE INDEX (job_key) WHERE e.key = j.key AND e.queue = j.queue AND e.state = CAST('running' AS BINARY)
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1) IS NOT NULL
+    OR (SELECT e.seq FROM ` + "`" + `zqjobs_job` + "`" + ` e FORCE INDEX (job_key) WHERE e.key = j.key AND e.queue = j.queue AND e.state = CAST('ready' AS BINARY)
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1) < j.seq
+    OR (SELECT o.seq FROM ` + "`" + `zqjobs_job_hold` + "`" + ` o FORCE INDEX (job_hold_key) WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
+        AND (SELECT count(*) FROM ` + "`" + `zqjobs_job` + "`" + ` d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome)) AND (d.key_tenant = j.key_tenant OR d.key_tenant = '' OR j.key_tenant = '')) = 1 LIMIT 1) IS NOT NULL, 0) AS SIGNED) AS held
+FROM (
     SELECT MIN(b.seq) AS head FROM ` + "`" + `zqjobs_job` + "`" + ` b FORCE INDEX (job_key)
     WHERE b.key IN (/*SLICE:keys*/?) AND b.queue = ? AND b.state = 'blocked' GROUP BY b.key, b.queue, b.state
 ) AS h STRAIGHT_JOIN ` + "`" + `zqjobs_job` + "`" + ` j ON j.seq = h.head
-WHERE COALESCE((SELECT e.seq FROM ` + "`" + `zqjobs_job` + "`" + ` e FORCE INDEX (job_key) WHERE e.key = j.key AND e.queue = j.queue AND e.state = CAST('running' AS BINARY)
-        ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1) IS NOT NULL
-    OR (SELECT e.seq FROM ` + "`" + `zqjobs_job` + "`" + ` e FORCE INDEX (job_key) WHERE e.key = j.key AND e.queue = j.queue AND e.state = CAST('ready' AS BINARY)
-        ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1) < j.seq
-    OR (SELECT o.seq FROM ` + "`" + `zqjobs_job_hold` + "`" + ` o FORCE INDEX (job_hold_key) WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
-        AND (SELECT count(*) FROM ` + "`" + `zqjobs_job` + "`" + ` d WHERE d.seq = o.seq AND d.fence = o.fence
-        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome))) = 1 LIMIT 1) IS NOT NULL, 0) = 0
 `
 
 // Returns the keys of the next jobs in job_key, each with its first ready job unless the key is running.
@@ -861,10 +883,10 @@ func (s *Statements) ListJobKeys(p query.ListJobKeysParams) query.Statement {
 
 const listJobKeys = `-- name: ListJobKeys :many
 SELECT j.key, CAST(coalesce(CASE WHEN (SELECT e.seq FROM ` + "`" + `zqjobs_job` + "`" + ` e FORCE INDEX (job_key) WHERE e.key = j.key AND e.queue = j.queue AND e.state = CAST('running' AS BINARY)
-        ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1) IS NULL
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1) IS NULL
     THEN (SELECT e.seq FROM ` + "`" + `zqjobs_job` + "`" + ` e FORCE INDEX (job_key) WHERE e.key = j.key AND e.queue = j.queue AND e.state = CAST('ready' AS BINARY)
-        ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1) END, 0) AS SIGNED) AS first_seq
-FROM (SELECT DISTINCT p.key, CAST(? AS BINARY) AS queue
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1) END, 0) AS SIGNED) AS first_seq
+FROM (SELECT DISTINCT p.key, CAST(? AS BINARY) AS queue, CAST('' AS BINARY) AS key_tenant
       FROM (SELECT k.key FROM ` + "`" + `zqjobs_job` + "`" + ` k FORCE INDEX (job_key) WHERE k.key > CAST(? AS BINARY) AND k.key <> '' ORDER BY k.key LIMIT ?) AS p) AS j
 `
 
@@ -873,6 +895,7 @@ func (q *Queries) ListJobs(ctx context.Context, p query.ListJobsParams) ([]*quer
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          []byte
 		Queue       string
@@ -892,14 +915,14 @@ func (q *Queries) ListJobs(ctx context.Context, p query.ListJobsParams) ([]*quer
 		Size        int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.Version,
-		&c.Attempts, &c.State, &c.Cancel, &c.Cursor, &c.LastError, &c.Headers,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.Version, &c.Attempts, &c.State, &c.Cancel, &c.Cursor, &c.LastError, &c.Headers,
 		&c.CreatedAt, &c.AvailableAt, &c.Payload, &c.Result, &c.Failure, &c.Size,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListJobs(p), columns, func() *query.ListJobsRow {
 		return &query.ListJobsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
-			ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
 			Version:  convert.IntFromInt64(c.Version),
 			Attempts: convert.IntFromInt64(c.Attempts), State: c.State,
 			Cancel: convert.BoolFromInt64(c.Cancel), Cursor: c.Cursor, LastError: c.LastError,
@@ -924,7 +947,7 @@ func (s *Statements) ListJobs(p query.ListJobsParams) query.Statement {
 }
 
 const listJobs = `-- name: ListJobs :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
        j.created_at, j.available_at, COALESCE(IF(CAST(? AS SIGNED), NULL, ''), j.payload) AS payload,
        COALESCE(IF(CAST(? AS SIGNED), NULL, ''), j.result) AS result,
        COALESCE(IF(CAST(? AS SIGNED), NULL, ''), j.failure) AS failure,
@@ -1023,7 +1046,52 @@ const listStartableJobs = `-- name: ListStartableJobs :many
 SELECT j.available_at, j.seq FROM ` + "`" + `zqjobs_job` + "`" + ` j FORCE INDEX (PRIMARY) WHERE j.seq IN (/*SLICE:seqs*/?)
   AND j.priority = ? AND j.available_at <= (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AND j.type_name IN (/*SLICE:types*/?)
   AND coalesce((SELECT e.seq FROM ` + "`" + `zqjobs_job` + "`" + ` e FORCE INDEX (job_key) WHERE e.key = j.key AND e.queue = j.queue AND e.state = CAST('blocked' AS BINARY)
-        ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1), j.seq) >= j.seq
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1), j.seq) >= j.seq
+`
+
+// Reads the first blocked jobs of a key that are ordered with a tenant's, and returns the first of each tenant among them unless it is held back.
+func (q *Queries) ListTenantJobHeads(ctx context.Context, p query.ListTenantJobHeadsParams) ([]*query.ListTenantJobHeadsRow, error) {
+	var c struct {
+		Seq       int64
+		Fence     int64
+		Key       string
+		KeyTenant string
+		Outcome   string
+	}
+	columns := []any{
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome,
+	}
+	return query.Many(ctx, q.conn, q.statements.ListTenantJobHeads(p), columns, func() *query.ListTenantJobHeadsRow {
+		return &query.ListTenantJobHeadsRow{
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome,
+		}
+	})
+}
+
+func (s *Statements) ListTenantJobHeads(p query.ListTenantJobHeadsParams) query.Statement {
+	return query.Bind(
+		s.listTenantJobHeads, p.Key, p.Queue, p.KeyTenant, p.KeyTenant,
+		convert.IntToInt64(p.Count),
+	)
+}
+
+const listTenantJobHeads = `-- name: ListTenantJobHeads :many
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome FROM (
+    SELECT MIN(p.seq) AS head FROM (
+        SELECT b.seq, b.key_tenant FROM ` + "`" + `zqjobs_job` + "`" + ` b FORCE INDEX (job_key)
+        WHERE b.key = CAST(? AS BINARY) AND b.queue = CAST(? AS BINARY) AND b.state = CAST('blocked' AS BINARY)
+          AND (CAST(? AS BINARY) = '' OR b.key_tenant = '' OR b.key_tenant = CAST(? AS BINARY))
+        ORDER BY b.key, b.queue, b.state, b.seq LIMIT ?) AS p GROUP BY p.key_tenant
+) AS h STRAIGHT_JOIN ` + "`" + `zqjobs_job` + "`" + ` j ON j.seq = h.head
+WHERE COALESCE((SELECT e.seq FROM ` + "`" + `zqjobs_job` + "`" + ` e FORCE INDEX (job_key) WHERE e.key = j.key AND e.queue = j.queue AND e.state = CAST('blocked' AS BINARY)
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1) < j.seq OR (SELECT e.seq FROM ` + "`" + `zqjobs_job` + "`" + ` e FORCE INDEX (job_key) WHERE e.key = j.key AND e.queue = j.queue AND e.state = CAST('running' AS BINARY)
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1) IS NOT NULL
+    OR (SELECT e.seq FROM ` + "`" + `zqjobs_job` + "`" + ` e FORCE INDEX (job_key) WHERE e.key = j.key AND e.queue = j.queue AND e.state = CAST('ready' AS BINARY)
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.key, e.queue, e.state, e.seq LIMIT 1) < j.seq
+    OR (SELECT o.seq FROM ` + "`" + `zqjobs_job_hold` + "`" + ` o FORCE INDEX (job_hold_key) WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
+        AND (SELECT count(*) FROM ` + "`" + `zqjobs_job` + "`" + ` d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome)) AND (d.key_tenant = j.key_tenant OR d.key_tenant = '' OR j.key_tenant = '')) = 1 LIMIT 1) IS NOT NULL, 0) = 0
 `
 
 type ListUniqueKeysRow struct {
@@ -1244,11 +1312,14 @@ func (q *Queries) NextJobOfKey(ctx context.Context, p query.NextJobOfKeyParams) 
 
 func (s *Statements) NextJobOfKey(p query.NextJobOfKeyParams) query.Statement {
 	return query.Bind(
-		s.nextJobOfKey, p.Key, p.Queue, p.After, convert.IntToInt64(p.Priority), p.Type,
-		convert.BoolToInt64(p.Bounded), p.Key, p.Queue, p.After, p.Key, p.Queue, p.After,
+		s.nextJobOfKey, p.Key, p.Queue, p.After, p.KeyTenant, p.KeyTenant,
 		convert.IntToInt64(p.Priority), p.Type, convert.BoolToInt64(p.Bounded), p.Key,
-		p.Queue, p.After, p.Key, p.Queue, p.After, convert.IntToInt64(p.Priority), p.Type,
-		convert.BoolToInt64(p.Bounded), p.Key, p.Queue, p.After,
+		p.Queue, p.After, p.KeyTenant, p.KeyTenant, p.Key, p.Queue, p.After, p.KeyTenant,
+		p.KeyTenant, convert.IntToInt64(p.Priority), p.Type,
+		convert.BoolToInt64(p.Bounded), p.Key, p.Queue, p.After, p.KeyTenant, p.KeyTenant,
+		p.Key, p.Queue, p.After, p.KeyTenant, p.KeyTenant, convert.IntToInt64(p.Priority),
+		p.Type, convert.BoolToInt64(p.Bounded), p.Key, p.Queue, p.After, p.KeyTenant,
+		p.KeyTenant,
 	)
 }
 
@@ -1256,28 +1327,34 @@ const nextJobOfKey = `-- name: NextJobOfKey :many
 SELECT n.seq FROM ((SELECT j.seq FROM ` + "`" + `zqjobs_job` + "`" + ` j FORCE INDEX (job_key)
     WHERE j.key = CAST(? AS BINARY) AND j.queue = CAST(? AS BINARY)
     AND j.state = CAST('ready' AS BINARY) AND j.seq > ?
+    AND (CAST(? AS BINARY) = '' OR j.key_tenant = '' OR j.key_tenant = CAST(? AS BINARY))
     AND (j.cancel = 0 AND j.priority <> ? AND j.type <> ?
         OR CAST(? AS SIGNED) = 1 AND j.seq + 0 = (SELECT j.seq FROM ` + "`" + `zqjobs_job` + "`" + ` j FORCE INDEX (job_key)
     WHERE j.key = CAST(? AS BINARY) AND j.queue = CAST(? AS BINARY)
-    AND j.state = CAST('ready' AS BINARY) AND j.seq > ? ORDER BY j.seq LIMIT 1 OFFSET 99))
+    AND j.state = CAST('ready' AS BINARY) AND j.seq > ?
+    AND (CAST(? AS BINARY) = '' OR j.key_tenant = '' OR j.key_tenant = CAST(? AS BINARY)) ORDER BY j.seq LIMIT 1 OFFSET 99))
     ORDER BY j.seq LIMIT 1)
 UNION ALL
 (SELECT j.seq FROM ` + "`" + `zqjobs_job` + "`" + ` j FORCE INDEX (job_key)
     WHERE j.key = CAST(? AS BINARY) AND j.queue = CAST(? AS BINARY)
     AND j.state = CAST('running' AS BINARY) AND j.seq > ?
+    AND (CAST(? AS BINARY) = '' OR j.key_tenant = '' OR j.key_tenant = CAST(? AS BINARY))
     AND (j.cancel = 0 AND j.priority <> ? AND j.type <> ?
         OR CAST(? AS SIGNED) = 1 AND j.seq + 0 = (SELECT j.seq FROM ` + "`" + `zqjobs_job` + "`" + ` j FORCE INDEX (job_key)
     WHERE j.key = CAST(? AS BINARY) AND j.queue = CAST(? AS BINARY)
-    AND j.state = CAST('running' AS BINARY) AND j.seq > ? ORDER BY j.seq LIMIT 1 OFFSET 99))
+    AND j.state = CAST('running' AS BINARY) AND j.seq > ?
+    AND (CAST(? AS BINARY) = '' OR j.key_tenant = '' OR j.key_tenant = CAST(? AS BINARY)) ORDER BY j.seq LIMIT 1 OFFSET 99))
     ORDER BY j.seq LIMIT 1)
 UNION ALL
 (SELECT j.seq FROM ` + "`" + `zqjobs_job` + "`" + ` j FORCE INDEX (job_key)
     WHERE j.key = CAST(? AS BINARY) AND j.queue = CAST(? AS BINARY)
     AND j.state = CAST('blocked' AS BINARY) AND j.seq > ?
+    AND (CAST(? AS BINARY) = '' OR j.key_tenant = '' OR j.key_tenant = CAST(? AS BINARY))
     AND (j.cancel = 0 AND j.priority <> ? AND j.type <> ?
         OR CAST(? AS SIGNED) = 1 AND j.seq + 0 = (SELECT j.seq FROM ` + "`" + `zqjobs_job` + "`" + ` j FORCE INDEX (job_key)
     WHERE j.key = CAST(? AS BINARY) AND j.queue = CAST(? AS BINARY)
-    AND j.state = CAST('blocked' AS BINARY) AND j.seq > ? ORDER BY j.seq LIMIT 1 OFFSET 99))
+    AND j.state = CAST('blocked' AS BINARY) AND j.seq > ?
+    AND (CAST(? AS BINARY) = '' OR j.key_tenant = '' OR j.key_tenant = CAST(? AS BINARY)) ORDER BY j.seq LIMIT 1 OFFSET 99))
     ORDER BY j.seq LIMIT 1)) AS n
 ORDER BY n.seq LIMIT 1
 `
@@ -1325,6 +1402,7 @@ func (q *Queries) RankJobs(ctx context.Context, p query.RankJobsParams) ([]*quer
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          []byte
 		Queue       string
@@ -1343,15 +1421,16 @@ func (q *Queries) RankJobs(ctx context.Context, p query.RankJobsParams) ([]*quer
 		ReadAt      int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.State,
-		&c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile, &c.Headers,
-		&c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs, &c.ReadAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.State, &c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile,
+		&c.Headers, &c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs,
+		&c.ReadAt,
 	}
 	return query.Many(ctx, q.conn, q.statements.RankJobs(p), columns, func() *query.RankJobsRow {
 		return &query.RankJobsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
-			ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type, State: c.State,
-			Priority:  convert.IntFromInt64(c.Priority),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
+			State: c.State, Priority: convert.IntFromInt64(c.Priority),
 			Attempts:  convert.IntFromInt64(c.Attempts),
 			Cancel:    convert.BoolFromInt64(c.Cancel),
 			UniqueKey: convert.IDFromBytes(c.UniqueKey), UniqueWhile: c.UniqueWhile,
@@ -1370,7 +1449,7 @@ func (s *Statements) RankJobs(p query.RankJobsParams) query.Statement {
 }
 
 const rankJobs = `-- name: RankJobs :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AS SIGNED) AS read_at
 FROM ` + "`" + `zqjobs_job` + "`" + ` j FORCE INDEX (job_due) WHERE j.queue = ? AND j.state = ? AND j.priority >= ? AND j.priority <= ?
 ORDER BY j.priority, j.available_at LIMIT ?
@@ -1469,6 +1548,7 @@ func (q *Queries) TryHoldJob(ctx context.Context, seq int64) ([]*query.TryHoldJo
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          []byte
 		Queue       string
@@ -1487,15 +1567,16 @@ func (q *Queries) TryHoldJob(ctx context.Context, seq int64) ([]*query.TryHoldJo
 		ReadAt      int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.State,
-		&c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile, &c.Headers,
-		&c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs, &c.ReadAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.State, &c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile,
+		&c.Headers, &c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs,
+		&c.ReadAt,
 	}
 	return query.Many(ctx, q.conn, q.statements.TryHoldJob(seq), columns, func() *query.TryHoldJobRow {
 		return &query.TryHoldJobRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
-			ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type, State: c.State,
-			Priority:  convert.IntFromInt64(c.Priority),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
+			State: c.State, Priority: convert.IntFromInt64(c.Priority),
 			Attempts:  convert.IntFromInt64(c.Attempts),
 			Cancel:    convert.BoolFromInt64(c.Cancel),
 			UniqueKey: convert.IDFromBytes(c.UniqueKey), UniqueWhile: c.UniqueWhile,
@@ -1511,7 +1592,7 @@ func (s *Statements) TryHoldJob(seq int64) query.Statement {
 }
 
 const tryHoldJob = `-- name: TryHoldJob :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AS SIGNED) AS read_at
 FROM ` + "`" + `zqjobs_job` + "`" + ` j WHERE j.seq = ? FOR UPDATE SKIP LOCKED
 `

@@ -48,6 +48,7 @@ func (q *Queries) FindTrackedJobs(ctx context.Context, uniqueValue string) ([]*q
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          []byte
 		Queue       string
@@ -66,15 +67,16 @@ func (q *Queries) FindTrackedJobs(ctx context.Context, uniqueValue string) ([]*q
 		ReadAt      int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.State,
-		&c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile, &c.Headers,
-		&c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs, &c.ReadAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.State, &c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile,
+		&c.Headers, &c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs,
+		&c.ReadAt,
 	}
 	return query.Many(ctx, q.conn, q.statements.FindTrackedJobs(uniqueValue), columns, func() *query.FindTrackedJobsRow {
 		return &query.FindTrackedJobsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
-			ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type, State: c.State,
-			Priority:  convert.IntFromInt64(c.Priority),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
+			State: c.State, Priority: convert.IntFromInt64(c.Priority),
 			Attempts:  convert.IntFromInt64(c.Attempts),
 			Cancel:    convert.BoolFromInt64(c.Cancel),
 			UniqueKey: convert.IDFromBytes(c.UniqueKey), UniqueWhile: c.UniqueWhile,
@@ -90,7 +92,7 @@ func (s *Statements) FindTrackedJobs(uniqueValue string) query.Statement {
 }
 
 const findTrackedJobs = `-- name: FindTrackedJobs :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AS SIGNED) AS read_at
 FROM ` + "`" + `zqjobs_job_tracked` + "`" + ` t FORCE INDEX (job_tracked_value) STRAIGHT_JOIN ` + "`" + `zqjobs_job` + "`" + ` j ON j.seq = t.seq
 WHERE t.unique_value = ? AND j.state NOT IN ('ended', 'done', 'dead')

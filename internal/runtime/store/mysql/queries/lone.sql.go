@@ -101,6 +101,7 @@ func (q *Queries) ListLoneMessages(ctx context.Context, p query.ListLoneMessages
 		Replaying   int64
 		Replays     int64
 		ReplayID    []byte
+		KeyTenant   string
 		Payload     []byte
 		Size        int64
 	}
@@ -108,7 +109,7 @@ func (q *Queries) ListLoneMessages(ctx context.Context, p query.ListLoneMessages
 		&c.Consumer, &c.Number, &c.EventID, &c.Type, &c.Version, &c.Source, &c.Topic,
 		&c.Key, &c.ContentType, &c.Headers, &c.CausationID, &c.CreatedAt, &c.Attempts,
 		&c.LastError, &c.DiedAt, &c.Blocking, &c.Replaying, &c.Replays, &c.ReplayID,
-		&c.Payload, &c.Size,
+		&c.KeyTenant, &c.Payload, &c.Size,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListLoneMessages(p), columns, func() *query.ListLoneMessagesRow {
 		return &query.ListLoneMessagesRow{
@@ -123,7 +124,8 @@ func (q *Queries) ListLoneMessages(ctx context.Context, p query.ListLoneMessages
 			Blocking:  convert.BoolFromInt64(c.Blocking),
 			Replaying: convert.BoolFromInt64(c.Replaying),
 			Replays:   convert.IntFromInt64(c.Replays),
-			ReplayID:  convert.IDFromBytes(c.ReplayID), Payload: c.Payload, Size: c.Size,
+			ReplayID:  convert.IDFromBytes(c.ReplayID), KeyTenant: c.KeyTenant,
+			Payload: c.Payload, Size: c.Size,
 		}
 	})
 }
@@ -136,7 +138,7 @@ func (s *Statements) ListLoneMessages(p query.ListLoneMessagesParams) query.Stat
 
 const listLoneMessages = `-- name: ListLoneMessages :many
 SELECT e.consumer, e.number, e.event_id, e.type, e.version, e.source, e.topic, e.key, e.content_type, e.headers,
-       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id,
+       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id, e.key_tenant,
        COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
         CAST(LENGTH(e.payload) AS SIGNED) AS size
 FROM ` + "`" + `zqinbox_inbox_dead` + "`" + ` e FORCE INDEX (inbox_dead_number)

@@ -86,6 +86,7 @@ type OwnInsertJobParams struct {
 	Version     int64
 	Priority    int64
 	Key         string
+	KeyTenant   string
 	UniqueKey   []byte
 	UniqueWhile string
 	Payload     []byte
@@ -102,6 +103,7 @@ type OwnInsertJobsParams struct {
 	Version     int64
 	Priority    int64
 	Key         string
+	KeyTenant   string
 	UniqueKey   []byte
 	UniqueWhile string
 	Payload     []byte

@@ -537,13 +537,14 @@ func (q *Queries) ReadDue(ctx context.Context, p query.ReadDueParams) ([]*query.
 		Attempts    int64
 		Interrupted int64
 		NotDue      int64
+		Failed      int64
 		CreatedAt   int64
 		Policy      string
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Interrupted,
-		&c.NotDue, &c.CreatedAt, &c.Policy,
+		&c.NotDue, &c.Failed, &c.CreatedAt, &c.Policy,
 	}
 	return query.Many(ctx, q.conn, q.statements.ReadDue(p), columns, func() *query.ReadDueRow {
 		return &query.ReadDueRow{
@@ -554,8 +555,8 @@ func (q *Queries) ReadDue(ctx context.Context, p query.ReadDueParams) ([]*query.
 			CausationID: convert.IDFromBytes(c.CausationID),
 			Attempts:    convert.IntFromInt64(c.Attempts),
 			Interrupted: convert.BoolFromInt64(c.Interrupted),
-			NotDue:      convert.BoolFromInt64(c.NotDue),
-			CreatedAt:   convert.TimeFromInt64(c.CreatedAt), Policy: c.Policy,
+			NotDue:      convert.BoolFromInt64(c.NotDue), Failed: convert.BoolFromInt64(c.Failed),
+			CreatedAt: convert.TimeFromInt64(c.CreatedAt), Policy: c.Policy,
 		}
 	})
 }
@@ -572,7 +573,8 @@ const readDue = `-- name: ReadDue :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
        COALESCE(IF(LENGTH(o.payload) > CAST(? AS SIGNED) OR o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), '', NULL), o.payload) AS payload,
        CAST(LENGTH(o.payload) AS SIGNED) AS size, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
-       CAST(COALESCE(o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), 0) AS SIGNED) AS not_due, o.created_at, o.policy
+       CAST(COALESCE(o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), 0) AS SIGNED) AS not_due, CAST(COALESCE(o.last_error <> '', 0) AS SIGNED) AS failed,
+       o.created_at, o.policy
 FROM ` + "`" + `zqprefix_outbox` + "`" + ` o FORCE INDEX (outbox_retry)
 WHERE o.available_at >= CAST(? AS SIGNED) AND o.available_at <= (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))
   AND o.seq <= ? AND o.shard IN (/*SLICE:shards*/?) AND COALESCE(o.seq IN (/*SLICE:known*/?), 0) = 0
@@ -597,13 +599,14 @@ func (q *Queries) ReadEvents(ctx context.Context, p query.ReadEventsParams) ([]*
 		Attempts    int64
 		Interrupted int64
 		NotDue      int64
+		Failed      int64
 		CreatedAt   int64
 		Policy      string
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Interrupted,
-		&c.NotDue, &c.CreatedAt, &c.Policy,
+		&c.NotDue, &c.Failed, &c.CreatedAt, &c.Policy,
 	}
 	return query.Many(ctx, q.conn, q.statements.ReadEvents(p), columns, func() *query.ReadEventsRow {
 		return &query.ReadEventsRow{
@@ -614,8 +617,8 @@ func (q *Queries) ReadEvents(ctx context.Context, p query.ReadEventsParams) ([]*
 			CausationID: convert.IDFromBytes(c.CausationID),
 			Attempts:    convert.IntFromInt64(c.Attempts),
 			Interrupted: convert.BoolFromInt64(c.Interrupted),
-			NotDue:      convert.BoolFromInt64(c.NotDue),
-			CreatedAt:   convert.TimeFromInt64(c.CreatedAt), Policy: c.Policy,
+			NotDue:      convert.BoolFromInt64(c.NotDue), Failed: convert.BoolFromInt64(c.Failed),
+			CreatedAt: convert.TimeFromInt64(c.CreatedAt), Policy: c.Policy,
 		}
 	})
 }
@@ -631,7 +634,8 @@ const readEvents = `-- name: ReadEvents :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
        COALESCE(IF(LENGTH(o.payload) > CAST(? AS SIGNED) OR o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), '', NULL), o.payload) AS payload,
        CAST(LENGTH(o.payload) AS SIGNED) AS size, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
-       CAST(COALESCE(o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), 0) AS SIGNED) AS not_due, o.created_at, o.policy
+       CAST(COALESCE(o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), 0) AS SIGNED) AS not_due, CAST(COALESCE(o.last_error <> '', 0) AS SIGNED) AS failed,
+       o.created_at, o.policy
 FROM ` + "`" + `zqprefix_outbox` + "`" + ` o FORCE INDEX (PRIMARY)
 WHERE o.seq > ? AND o.shard IN (/*SLICE:shards*/?) AND COALESCE(o.seq IN (/*SLICE:known*/?), 0) = 0
 ORDER BY o.seq LIMIT ?
@@ -654,13 +658,14 @@ func (q *Queries) ReadKeys(ctx context.Context, p query.ReadKeysParams) ([]*quer
 		Attempts    int64
 		Interrupted int64
 		NotDue      int64
+		Failed      int64
 		CreatedAt   int64
 		Policy      string
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Interrupted,
-		&c.NotDue, &c.CreatedAt, &c.Policy,
+		&c.NotDue, &c.Failed, &c.CreatedAt, &c.Policy,
 	}
 	return query.Many(ctx, q.conn, q.statements.ReadKeys(p), columns, func() *query.ReadKeysRow {
 		return &query.ReadKeysRow{
@@ -671,8 +676,8 @@ func (q *Queries) ReadKeys(ctx context.Context, p query.ReadKeysParams) ([]*quer
 			CausationID: convert.IDFromBytes(c.CausationID),
 			Attempts:    convert.IntFromInt64(c.Attempts),
 			Interrupted: convert.BoolFromInt64(c.Interrupted),
-			NotDue:      convert.BoolFromInt64(c.NotDue),
-			CreatedAt:   convert.TimeFromInt64(c.CreatedAt), Policy: c.Policy,
+			NotDue:      convert.BoolFromInt64(c.NotDue), Failed: convert.BoolFromInt64(c.Failed),
+			CreatedAt: convert.TimeFromInt64(c.CreatedAt), Policy: c.Policy,
 		}
 	})
 }
@@ -687,7 +692,8 @@ const readKeys = `-- name: ReadKeys :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
        COALESCE(IF(LENGTH(o.payload) > CAST(? AS SIGNED) OR o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), '', NULL), o.payload) AS payload,
        CAST(LENGTH(o.payload) AS SIGNED) AS size, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
-       CAST(COALESCE(o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), 0) AS SIGNED) AS not_due, o.created_at, o.policy
+       CAST(COALESCE(o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), 0) AS SIGNED) AS not_due, CAST(COALESCE(o.last_error <> '', 0) AS SIGNED) AS failed,
+       o.created_at, o.policy
 FROM ` + "`" + `zqprefix_outbox` + "`" + ` o FORCE INDEX (PRIMARY)
 WHERE o.seq >= ? AND o.seq <= ? AND o.key IN (/*SLICE:keys*/?)
 ORDER BY o.seq LIMIT ?

@@ -56,6 +56,7 @@ type Statements struct {
 	countRetryingJobs           string
 	countSent                   string
 	countWrite                  string
+	deleteBackoffs              string
 	deleteExpiredKey            string
 	deleteHeldMessages          string
 	deleteHold                  string
@@ -108,8 +109,10 @@ type Statements struct {
 	guardJob                    string
 	highestSeq                  string
 	holdJob                     string
+	hurryBackoffs               string
 	hurryEvents                 string
 	hurryHolds                  string
+	hurryHoldsOfBackoffs        string
 	insertDelayed               string
 	insertEvent                 string
 	insertEventWithPolicy       string
@@ -129,6 +132,7 @@ type Statements struct {
 	leaseHolds                  string
 	listActions                 string
 	listAttempts                string
+	listBackoffs                string
 	listDeadMessages            string
 	listDueJobs                 string
 	listDueKeys                 string
@@ -157,6 +161,7 @@ type Statements struct {
 	listShards                  string
 	listSlowInserts             string
 	listStartableJobs           string
+	listTenantJobHeads          string
 	listTrackedJobs             string
 	listUniqueKeys              string
 	listUnreachable             string
@@ -221,6 +226,7 @@ type Statements struct {
 	republishEvent              string
 	retryEvent                  string
 	rewriteAction               string
+	saveBackoff                 string
 	saveJob                     string
 	saveJobNote                 string
 	saveProcess                 string
@@ -291,6 +297,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		countRetryingJobs:           rename(countRetryingJobs),
 		countSent:                   rename(countSent),
 		countWrite:                  rename(countWrite),
+		deleteBackoffs:              rename(deleteBackoffs),
 		deleteExpiredKey:            rename(deleteExpiredKey),
 		deleteHeldMessages:          rename(deleteHeldMessages),
 		deleteHold:                  rename(deleteHold),
@@ -343,8 +350,10 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		guardJob:                    rename(guardJob),
 		highestSeq:                  rename(highestSeq),
 		holdJob:                     rename(holdJob),
+		hurryBackoffs:               rename(hurryBackoffs),
 		hurryEvents:                 rename(hurryEvents),
 		hurryHolds:                  rename(hurryHolds),
+		hurryHoldsOfBackoffs:        rename(hurryHoldsOfBackoffs),
 		insertDelayed:               rename(insertDelayed),
 		insertEvent:                 rename(insertEvent),
 		insertEventWithPolicy:       rename(insertEventWithPolicy),
@@ -364,6 +373,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		leaseHolds:                  rename(leaseHolds),
 		listActions:                 rename(listActions),
 		listAttempts:                rename(listAttempts),
+		listBackoffs:                rename(listBackoffs),
 		listDeadMessages:            rename(listDeadMessages),
 		listDueJobs:                 rename(listDueJobs),
 		listDueKeys:                 rename(listDueKeys),
@@ -392,6 +402,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		listShards:                  rename(listShards),
 		listSlowInserts:             rename(listSlowInserts),
 		listStartableJobs:           rename(listStartableJobs),
+		listTenantJobHeads:          rename(listTenantJobHeads),
 		listTrackedJobs:             rename(listTrackedJobs),
 		listUniqueKeys:              rename(listUniqueKeys),
 		listUnreachable:             rename(listUnreachable),
@@ -456,6 +467,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		republishEvent:              rename(republishEvent),
 		retryEvent:                  rename(retryEvent),
 		rewriteAction:               rename(rewriteAction),
+		saveBackoff:                 rename(saveBackoff),
 		saveJob:                     rename(saveJob),
 		saveJobNote:                 rename(saveJobNote),
 		saveProcess:                 rename(saveProcess),

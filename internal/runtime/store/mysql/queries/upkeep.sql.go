@@ -110,13 +110,14 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*query.List
 		Attempts    int64
 		Interrupted int64
 		NotDue      int64
+		Failed      int64
 		CreatedAt   int64
 		Policy      string
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Interrupted,
-		&c.NotDue, &c.CreatedAt, &c.Policy,
+		&c.NotDue, &c.Failed, &c.CreatedAt, &c.Policy,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListEnqueued(newest), columns, func() *query.ListEnqueuedRow {
 		return &query.ListEnqueuedRow{
@@ -127,8 +128,8 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*query.List
 			CausationID: convert.IDFromBytes(c.CausationID),
 			Attempts:    convert.IntFromInt64(c.Attempts),
 			Interrupted: convert.BoolFromInt64(c.Interrupted),
-			NotDue:      convert.BoolFromInt64(c.NotDue),
-			CreatedAt:   convert.TimeFromInt64(c.CreatedAt), Policy: c.Policy,
+			NotDue:      convert.BoolFromInt64(c.NotDue), Failed: convert.BoolFromInt64(c.Failed),
+			CreatedAt: convert.TimeFromInt64(c.CreatedAt), Policy: c.Policy,
 		}
 	})
 }
@@ -139,7 +140,8 @@ func (s *Statements) ListEnqueued(newest int64) query.Statement {
 
 const listEnqueued = `-- name: ListEnqueued :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, CAST(LENGTH(o.payload) AS SIGNED) AS size, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
-       CAST(COALESCE(o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), 0) AS SIGNED) AS not_due, o.created_at, o.policy
+       CAST(COALESCE(o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), 0) AS SIGNED) AS not_due, CAST(COALESCE(o.last_error <> '', 0) AS SIGNED) AS failed,
+       o.created_at, o.policy
 FROM ` + "`" + `zqprefix_outbox` + "`" + ` o WHERE o.seq > (SELECT MAX(n.seq) FROM ` + "`" + `zqprefix_outbox` + "`" + ` n) - CAST(? AS SIGNED) ORDER BY o.seq
 `
 
@@ -160,13 +162,14 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*que
 		Attempts    int64
 		Interrupted int64
 		NotDue      int64
+		Failed      int64
 		CreatedAt   int64
 		Policy      string
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Interrupted,
-		&c.NotDue, &c.CreatedAt, &c.Policy,
+		&c.NotDue, &c.Failed, &c.CreatedAt, &c.Policy,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListEnqueuedDelayed(newest), columns, func() *query.ListEnqueuedDelayedRow {
 		return &query.ListEnqueuedDelayedRow{
@@ -177,8 +180,8 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*que
 			CausationID: convert.IDFromBytes(c.CausationID),
 			Attempts:    convert.IntFromInt64(c.Attempts),
 			Interrupted: convert.BoolFromInt64(c.Interrupted),
-			NotDue:      convert.BoolFromInt64(c.NotDue),
-			CreatedAt:   convert.TimeFromInt64(c.CreatedAt), Policy: c.Policy,
+			NotDue:      convert.BoolFromInt64(c.NotDue), Failed: convert.BoolFromInt64(c.Failed),
+			CreatedAt: convert.TimeFromInt64(c.CreatedAt), Policy: c.Policy,
 		}
 	})
 }
@@ -189,7 +192,8 @@ func (s *Statements) ListEnqueuedDelayed(newest int64) query.Statement {
 
 const listEnqueuedDelayed = `-- name: ListEnqueuedDelayed :many
 SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, CAST(LENGTH(d.payload) AS SIGNED) AS size, d.content_type, d.headers, d.causation_id,
-       CAST(0 AS SIGNED) AS attempts, CAST(0 AS SIGNED) AS interrupted, CAST(1 AS SIGNED) AS not_due, d.due_at AS created_at, d.policy
+       CAST(0 AS SIGNED) AS attempts, CAST(0 AS SIGNED) AS interrupted, CAST(1 AS SIGNED) AS not_due, CAST(0 AS SIGNED) AS failed,
+       d.due_at AS created_at, d.policy
 FROM ` + "`" + `zqprefix_outbox_delayed` + "`" + ` d
 WHERE d.number > (SELECT MAX(n.number) FROM ` + "`" + `zqprefix_outbox_delayed` + "`" + ` n) - CAST(? AS SIGNED) ORDER BY d.number
 `

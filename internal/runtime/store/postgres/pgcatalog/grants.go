@@ -48,7 +48,7 @@ var requiredGrants = []struct {
 		{"SELECT", "job", withFinish},
 	}},
 	{"Consumer", []grant{
-		{allPrivileges, "inbox_attempt inbox_dead inbox_hold inbox_horizon", ""},
+		{allPrivileges, "inbox_attempt inbox_dead inbox_hold inbox_backoff inbox_horizon", ""},
 		{"SELECT, UPDATE", "outbox", ""},
 		{"SELECT, INSERT", "inbox", ""},
 		{"DELETE", "inbox", WithInboxRetention},

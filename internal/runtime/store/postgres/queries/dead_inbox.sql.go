@@ -23,15 +23,15 @@ func (s *Statements) AddDeadMessage(p query.AddDeadMessageParams) query.Statemen
 		convert.IntToInt32(p.Version), p.Source, p.Topic, p.Key, p.Payload, p.ContentType,
 		p.Headers, OptionalIDToUUID(p.CausationID), p.CreatedAt,
 		convert.IntToInt32(p.Attempts), p.LastError, p.Blocking,
-		OptionalIDToUUID(p.ReplayID),
+		OptionalIDToUUID(p.ReplayID), p.KeyTenant,
 	)
 }
 
 const addDeadMessage = `-- name: AddDeadMessage :exec
 INSERT INTO "zqschema"."zqinbox_inbox_dead" AS d (consumer, event_id, type, version, source, topic, key, payload, content_type, headers,
-    causation_id, created_at, attempts, last_error, blocking, replay_id)
+    causation_id, created_at, attempts, last_error, blocking, replay_id, key_tenant)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9,
-        convert_from(($10::bytea), 'UTF8')::jsonb, $11, $12, $13, $14, $15, $16)
+        convert_from(($10::bytea), 'UTF8')::jsonb, $11, $12, $13, $14, $15, $16, $17)
 ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = greatest(d.attempts, excluded.attempts), last_error = excluded.last_error,
     replaying = d.replaying AND d.replays > 0, blocking = excluded.blocking, replay_id = excluded.replay_id
 `
@@ -162,12 +162,13 @@ func (q *Queries) ListDeadMessages(ctx context.Context, p query.ListDeadMessages
 		Replaying   bool
 		Replays     int32
 		ReplayID    pgtype.UUID
+		KeyTenant   string
 	}
 	columns := []any{
 		&c.Consumer, &c.Number, &c.EventID, &c.Type, &c.Version, &c.Source, &c.Topic,
 		&c.Key, &c.Payload, &c.Size, &c.ContentType, &c.Headers, &c.CausationID,
 		&c.CreatedAt, &c.Attempts, &c.LastError, &c.DiedAt, &c.Blocking, &c.Replaying,
-		&c.Replays, &c.ReplayID,
+		&c.Replays, &c.ReplayID, &c.KeyTenant,
 	}
 	return Many(ctx, q.conn, q.statements.ListDeadMessages(p), columns, func() *query.ListDeadMessagesRow {
 		return &query.ListDeadMessagesRow{
@@ -179,6 +180,7 @@ func (q *Queries) ListDeadMessages(ctx context.Context, p query.ListDeadMessages
 			Attempts: convert.IntFromInt32(c.Attempts), LastError: c.LastError,
 			DiedAt: c.DiedAt, Blocking: c.Blocking, Replaying: c.Replaying,
 			Replays: convert.IntFromInt32(c.Replays), ReplayID: IDFromUUID(c.ReplayID),
+			KeyTenant: c.KeyTenant,
 		}
 	})
 }
@@ -196,7 +198,7 @@ const listDeadMessages = `-- name: ListDeadMessages :many
 SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
        (CASE WHEN octet_length(d.payload) <= $1::bigint THEN d.payload ELSE '' END)::bytea AS payload,
        octet_length(d.payload)::bigint AS size, d.content_type, d.headers,
-       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
+       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id, d.key_tenant
 FROM "zqschema"."zqinbox_inbox_dead" d
 WHERE d.number > $2::bigint AND ($3::text = '' OR d.consumer = $3::text) AND ($4::text[] IS NULL OR d.event_id = ANY (($4::text[])::uuid[]))
   AND ($5::text = '' OR d.type = $5::text) AND ($6::integer = 0 OR d.version = $6::integer)
@@ -234,12 +236,13 @@ func (q *Queries) ListWaitingMessages(ctx context.Context, p query.ListWaitingMe
 		Replaying   bool
 		Replays     int32
 		ReplayID    pgtype.UUID
+		KeyTenant   string
 	}
 	columns := []any{
 		&c.Consumer, &c.Number, &c.EventID, &c.Type, &c.Version, &c.Source, &c.Topic,
 		&c.Key, &c.Payload, &c.Size, &c.ContentType, &c.Headers, &c.CausationID,
 		&c.CreatedAt, &c.Attempts, &c.LastError, &c.DiedAt, &c.Blocking, &c.Replaying,
-		&c.Replays, &c.ReplayID,
+		&c.Replays, &c.ReplayID, &c.KeyTenant,
 	}
 	return Many(ctx, q.conn, q.statements.ListWaitingMessages(p), columns, func() *query.ListWaitingMessagesRow {
 		return &query.ListWaitingMessagesRow{
@@ -251,6 +254,7 @@ func (q *Queries) ListWaitingMessages(ctx context.Context, p query.ListWaitingMe
 			Attempts: convert.IntFromInt32(c.Attempts), LastError: c.LastError,
 			DiedAt: c.DiedAt, Blocking: c.Blocking, Replaying: c.Replaying,
 			Replays: convert.IntFromInt32(c.Replays), ReplayID: IDFromUUID(c.ReplayID),
+			KeyTenant: c.KeyTenant,
 		}
 	})
 }
@@ -266,7 +270,7 @@ const listWaitingMessages = `-- name: ListWaitingMessages :many
 SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
        (CASE WHEN octet_length(d.payload) <= $1::bigint THEN d.payload ELSE '' END)::bytea AS payload,
        octet_length(d.payload)::bigint AS size, d.content_type, d.headers,
-       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
+       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id, d.key_tenant
 FROM "zqschema"."zqinbox_inbox_dead" d
 WHERE d.consumer = $2::text AND d.number > $3::bigint AND (d.replaying OR d.blocking) AND NOT (d.blocking AND d.replaying AND d.replays = 0)
   AND (d.replaying OR EXISTS (SELECT FROM "zqschema"."zqinbox_inbox" i

@@ -24,16 +24,16 @@ func (s *Statements) AddWaitingMessage(p query.AddWaitingMessageParams) query.St
 		convert.IntToInt32(p.Version), p.Source, p.Topic, p.Key, p.Payload, p.ContentType,
 		p.Headers, OptionalIDToUUID(p.CausationID), p.CreatedAt,
 		convert.IntToInt32(p.Attempts), p.LastError, p.Blocking,
-		OptionalIDToUUID(p.ReplayID),
+		OptionalIDToUUID(p.ReplayID), p.KeyTenant,
 	)
 }
 
 const addWaitingMessage = `-- name: AddWaitingMessage :exec
 INSERT INTO "zqschema"."zqinbox_inbox_dead" (consumer, event_id, type, version, source, topic, key, payload, content_type, headers,
-    causation_id, created_at, attempts, last_error, blocking, replay_id, replaying)
+    causation_id, created_at, attempts, last_error, blocking, replay_id, key_tenant, replaying)
 VALUES ($1, $2, $3, $4, $5, $6,
     $7, $8, $9, convert_from(($10::bytea), 'UTF8')::jsonb,
-    $11, $12, $13, $14, $15, $16, true)
+    $11, $12, $13, $14, $15, $16, $17, true)
 ON CONFLICT (consumer, event_id, version) DO NOTHING
 `
 
@@ -193,6 +193,7 @@ const hurryHolds = `-- name: HurryHolds :execrows
 UPDATE "zqschema"."zqinbox_inbox_hold" SET due_at = 'epoch' WHERE head = ANY ($1::bigint[])
 `
 
+// Each line of passed has a topic, a space and a tenant, whose messages are left out.
 // Only the index on keys has this order. IS TRUE keeps the planner from the others.
 func (q *Queries) ListHeldByKey(ctx context.Context, p query.ListHeldByKeyParams) ([]*query.ListHeldByKeyRow, error) {
 	var c struct {
@@ -217,12 +218,13 @@ func (q *Queries) ListHeldByKey(ctx context.Context, p query.ListHeldByKeyParams
 		Replaying   bool
 		Replays     int32
 		ReplayID    pgtype.UUID
+		KeyTenant   string
 	}
 	columns := []any{
 		&c.Consumer, &c.Number, &c.EventID, &c.Type, &c.Version, &c.Source, &c.Topic,
 		&c.Key, &c.Payload, &c.Size, &c.ContentType, &c.Headers, &c.CausationID,
 		&c.CreatedAt, &c.Attempts, &c.LastError, &c.DiedAt, &c.Blocking, &c.Replaying,
-		&c.Replays, &c.ReplayID,
+		&c.Replays, &c.ReplayID, &c.KeyTenant,
 	}
 	return Many(ctx, q.conn, q.statements.ListHeldByKey(p), columns, func() *query.ListHeldByKeyRow {
 		return &query.ListHeldByKeyRow{
@@ -234,14 +236,15 @@ func (q *Queries) ListHeldByKey(ctx context.Context, p query.ListHeldByKeyParams
 			Attempts: convert.IntFromInt32(c.Attempts), LastError: c.LastError,
 			DiedAt: c.DiedAt, Blocking: c.Blocking, Replaying: c.Replaying,
 			Replays: convert.IntFromInt32(c.Replays), ReplayID: IDFromUUID(c.ReplayID),
+			KeyTenant: c.KeyTenant,
 		}
 	})
 }
 
 func (s *Statements) ListHeldByKey(p query.ListHeldByKeyParams) query.Statement {
 	return query.Bind(
-		s.listHeldByKey, p.MaxPayload, p.Key, p.Head, p.Consumer, p.Topic,
-		convert.IntToInt32(p.Count),
+		s.listHeldByKey, p.MaxPayload, p.Key, p.Head, p.Consumer, p.Topic, p.KeyTenant,
+		p.Passed, convert.IntToInt32(p.Count),
 	)
 }
 
@@ -249,11 +252,13 @@ const listHeldByKey = `-- name: ListHeldByKey :many
 SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
        (CASE WHEN octet_length(d.payload) <= $1::bigint THEN d.payload ELSE '' END)::bytea AS payload,
        octet_length(d.payload)::bigint AS size, d.content_type, d.headers,
-       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
+       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id, d.key_tenant
 FROM "zqschema"."zqinbox_inbox_dead" d
 WHERE (d.key, d.number) >= ($2::text, $3::bigint) AND d.key <= $2::text
-  AND (d.consumer = $4::text AND d.blocking AND $5::text IN ('', d.topic)) IS TRUE
-ORDER BY d.key, d.number LIMIT $6::integer
+  AND (d.consumer = $4::text AND d.blocking AND $5::text IN ('', d.topic)
+    AND ($6::text = '' OR d.key_tenant IN ('', $6::text))
+    AND strpos($7::text, chr(10) || d.topic || ' ' || d.key_tenant || chr(10)) = 0) IS TRUE
+ORDER BY d.key, d.number LIMIT $8::integer
 `
 
 func (q *Queries) ListHolds(ctx context.Context, p query.ListHoldsParams) ([]*query.ListHoldsRow, error) {
@@ -302,12 +307,13 @@ func (q *Queries) ListMessagesByEvent(ctx context.Context, p query.ListMessagesB
 		Replaying   bool
 		Replays     int32
 		ReplayID    pgtype.UUID
+		KeyTenant   string
 	}
 	columns := []any{
 		&c.Consumer, &c.Number, &c.EventID, &c.Type, &c.Version, &c.Source, &c.Topic,
 		&c.Key, &c.Payload, &c.Size, &c.ContentType, &c.Headers, &c.CausationID,
 		&c.CreatedAt, &c.Attempts, &c.LastError, &c.DiedAt, &c.Blocking, &c.Replaying,
-		&c.Replays, &c.ReplayID,
+		&c.Replays, &c.ReplayID, &c.KeyTenant,
 	}
 	return Many(ctx, q.conn, q.statements.ListMessagesByEvent(p), columns, func() *query.ListMessagesByEventRow {
 		return &query.ListMessagesByEventRow{
@@ -319,6 +325,7 @@ func (q *Queries) ListMessagesByEvent(ctx context.Context, p query.ListMessagesB
 			Attempts: convert.IntFromInt32(c.Attempts), LastError: c.LastError,
 			DiedAt: c.DiedAt, Blocking: c.Blocking, Replaying: c.Replaying,
 			Replays: convert.IntFromInt32(c.Replays), ReplayID: IDFromUUID(c.ReplayID),
+			KeyTenant: c.KeyTenant,
 		}
 	})
 }
@@ -332,18 +339,18 @@ func (s *Statements) ListMessagesByEvent(p query.ListMessagesByEventParams) quer
 
 const listMessagesByEvent = `-- name: ListMessagesByEvent :many
 SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.size, d.content_type, d.headers,
-       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
+       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id, d.key_tenant
 FROM unnest(($1::text[])::uuid[]) AS e (id) CROSS JOIN LATERAL (
 SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
        (CASE WHEN octet_length(d.payload) <= $2::bigint THEN d.payload ELSE '' END)::bytea AS payload,
        octet_length(d.payload)::bigint AS size, d.content_type, d.headers,
-       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
+       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id, d.key_tenant
 FROM "zqschema"."zqinbox_inbox_dead" d
 WHERE d.consumer = $3::text AND d.event_id = e.id ORDER BY d.version) AS d
 ORDER BY d.number LIMIT $4::integer
 `
 
-// Finds the holds whose first message has been replayed, parked or deleted.
+// Finds the holds and the backoffs whose first message has been replayed, parked or deleted.
 func (q *Queries) ListResolvedHeads(ctx context.Context, consumer string) ([]int64, error) {
 	var c struct {
 		Head int64
@@ -362,6 +369,9 @@ const listResolvedHeads = `-- name: ListResolvedHeads :many
 SELECT h.head FROM "zqschema"."zqinbox_inbox_hold" h
 WHERE h.consumer = $1 AND h.due_at > now()
   AND NOT EXISTS (SELECT 1 FROM "zqschema"."zqinbox_inbox_dead" d WHERE d.number = h.head AND d.blocking IS TRUE OFFSET 0)
+UNION
+SELECT b.head FROM "zqschema"."zqinbox_inbox_backoff" b
+WHERE b.consumer = $1 AND NOT EXISTS (SELECT 1 FROM "zqschema"."zqinbox_inbox_dead" d WHERE d.number = b.head AND d.blocking IS TRUE OFFSET 0)
 LIMIT 5000
 `
 
@@ -429,7 +439,8 @@ func (s *Statements) ParkHeldMessages(numbers []int64) query.Statement {
 const parkHeldMessages = `-- name: ParkHeldMessages :execrows
 UPDATE "zqschema"."zqinbox_inbox_dead" SET blocking = false, replaying = false, replays = 0, last_error = COALESCE(NULLIF(last_error, ''), 'parked by an operator')
 WHERE number = ANY ($1::bigint[]) AND ((blocking AND replaying AND replays = 0) OR NOT blocking AND replays > 0
-    OR blocking AND (consumer, event_id) IN (SELECT f.consumer, f.event_id FROM "zqschema"."zqinbox_inbox_hold" h JOIN "zqschema"."zqinbox_inbox_dead" f ON f.number = h.head))
+    OR blocking AND (consumer, event_id) IN (SELECT f.consumer, f.event_id
+        FROM (SELECT i.head FROM "zqschema"."zqinbox_inbox_hold" i UNION ALL SELECT b.head FROM "zqschema"."zqinbox_inbox_backoff" b) AS h JOIN "zqschema"."zqinbox_inbox_dead" f ON f.number = h.head))
 `
 
 func (q *Queries) ReadHold(ctx context.Context, p query.ReadHoldParams) (*query.ReadHoldRow, error) {

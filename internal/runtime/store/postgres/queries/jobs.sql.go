@@ -216,6 +216,7 @@ func (q *Queries) FindJobHolder(ctx context.Context, uniqueKey storage.ID) ([]*q
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          pgtype.UUID
 		Queue       string
@@ -234,15 +235,16 @@ func (q *Queries) FindJobHolder(ctx context.Context, uniqueKey storage.ID) ([]*q
 		ReadAt      time.Time
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.State,
-		&c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile, &c.Headers,
-		&c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs, &c.ReadAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.State, &c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile,
+		&c.Headers, &c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs,
+		&c.ReadAt,
 	}
 	return Many(ctx, q.conn, q.statements.FindJobHolder(uniqueKey), columns, func() *query.FindJobHolderRow {
 		return &query.FindJobHolderRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome, ID: IDFromUUID(c.ID),
-			Queue: c.Queue, Type: c.Type, State: c.State,
-			Priority: convert.IntFromInt32(c.Priority),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: IDFromUUID(c.ID), Queue: c.Queue, Type: c.Type,
+			State: c.State, Priority: convert.IntFromInt32(c.Priority),
 			Attempts: convert.IntFromInt32(c.Attempts), Cancel: c.Cancel,
 			UniqueKey: IDFromUUID(c.UniqueKey), UniqueWhile: c.UniqueWhile,
 			Headers: c.Headers, LastError: c.LastError, ErrorClass: c.ErrorClass,
@@ -258,7 +260,7 @@ func (s *Statements) FindJobHolder(uniqueKey storage.ID) query.Statement {
 }
 
 const findJobHolder = `-- name: FindJobHolder :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
 FROM "zqschema"."zqjobs_job" j WHERE j.unique_key = $1
 `
@@ -346,6 +348,7 @@ func (q *Queries) GetJobs(ctx context.Context, p query.GetJobsParams) ([]*query.
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          pgtype.UUID
 		Queue       string
@@ -365,14 +368,15 @@ func (q *Queries) GetJobs(ctx context.Context, p query.GetJobsParams) ([]*query.
 		Size        int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.Version,
-		&c.Attempts, &c.State, &c.Cancel, &c.Cursor, &c.LastError, &c.Headers,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.Version, &c.Attempts, &c.State, &c.Cancel, &c.Cursor, &c.LastError, &c.Headers,
 		&c.CreatedAt, &c.AvailableAt, &c.Payload, &c.Result, &c.Failure, &c.Size,
 	}
 	return Many(ctx, q.conn, q.statements.GetJobs(p), columns, func() *query.GetJobsRow {
 		return &query.GetJobsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome, ID: IDFromUUID(c.ID),
-			Queue: c.Queue, Type: c.Type, Version: convert.IntFromInt32(c.Version),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: IDFromUUID(c.ID), Queue: c.Queue, Type: c.Type,
+			Version:  convert.IntFromInt32(c.Version),
 			Attempts: convert.IntFromInt32(c.Attempts), State: c.State, Cancel: c.Cancel,
 			Cursor: c.Cursor, LastError: c.LastError, Headers: c.Headers,
 			CreatedAt: c.CreatedAt, AvailableAt: c.AvailableAt, Payload: c.Payload,
@@ -388,7 +392,7 @@ func (s *Statements) GetJobs(p query.GetJobsParams) query.Statement {
 }
 
 const getJobs = `-- name: GetJobs :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
        j.created_at, j.available_at, CAST(CASE WHEN ($1::boolean) THEN j.payload ELSE '' END AS bytea) AS payload,
        CAST(CASE WHEN ($1::boolean) THEN j.result ELSE '' END AS text) AS result,
        CAST(CASE WHEN ($1::boolean) THEN j.failure ELSE '' END AS text) AS failure,
@@ -428,6 +432,7 @@ func (q *Queries) HoldJob(ctx context.Context, seq int64) ([]*query.HoldJobRow, 
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          pgtype.UUID
 		Queue       string
@@ -446,15 +451,16 @@ func (q *Queries) HoldJob(ctx context.Context, seq int64) ([]*query.HoldJobRow, 
 		ReadAt      time.Time
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.State,
-		&c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile, &c.Headers,
-		&c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs, &c.ReadAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.State, &c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile,
+		&c.Headers, &c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs,
+		&c.ReadAt,
 	}
 	return Many(ctx, q.conn, q.statements.HoldJob(seq), columns, func() *query.HoldJobRow {
 		return &query.HoldJobRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome, ID: IDFromUUID(c.ID),
-			Queue: c.Queue, Type: c.Type, State: c.State,
-			Priority: convert.IntFromInt32(c.Priority),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: IDFromUUID(c.ID), Queue: c.Queue, Type: c.Type,
+			State: c.State, Priority: convert.IntFromInt32(c.Priority),
 			Attempts: convert.IntFromInt32(c.Attempts), Cancel: c.Cancel,
 			UniqueKey: IDFromUUID(c.UniqueKey), UniqueWhile: c.UniqueWhile,
 			Headers: c.Headers, LastError: c.LastError, ErrorClass: c.ErrorClass,
@@ -468,7 +474,7 @@ func (s *Statements) HoldJob(seq int64) query.Statement {
 }
 
 const holdJob = `-- name: HoldJob :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
 FROM "zqschema"."zqjobs_job" j WHERE j.seq = $1 FOR NO KEY UPDATE
 `
@@ -478,24 +484,24 @@ func (q *Queries) InsertJob(ctx context.Context, p query.InsertJobParams) (int64
 	return q.statements.own.InsertJob(ctx, q.conn, OwnInsertJobParams{
 		ID: IDToUUID(p.ID), Queue: p.Queue, Type: p.Type,
 		Version: convert.IntToInt32(p.Version), Priority: convert.IntToInt32(p.Priority),
-		Key: p.Key, UniqueKey: OptionalIDToUUID(p.UniqueKey), UniqueWhile: p.UniqueWhile,
-		Payload: p.Payload, Headers: p.Headers, RetentionUs: p.RetentionUs,
-		DueAt: p.DueAt, DelayUs: p.DelayUs,
+		Key: p.Key, KeyTenant: p.KeyTenant, UniqueKey: OptionalIDToUUID(p.UniqueKey),
+		UniqueWhile: p.UniqueWhile, Payload: p.Payload, Headers: p.Headers,
+		RetentionUs: p.RetentionUs, DueAt: p.DueAt, DelayUs: p.DelayUs,
 	})
 }
 
 func (s *Statements) InsertJob(p query.InsertJobParams) query.Statement {
 	return query.Bind(
 		s.insertJob, IDToUUID(p.ID), p.Queue, p.Type, convert.IntToInt32(p.Version),
-		convert.IntToInt32(p.Priority), p.Key, OptionalIDToUUID(p.UniqueKey),
+		convert.IntToInt32(p.Priority), p.Key, p.KeyTenant, OptionalIDToUUID(p.UniqueKey),
 		p.UniqueWhile, p.Payload, p.Headers, p.RetentionUs, p.DueAt, p.DelayUs,
 	)
 }
 
 const insertJob = `-- name: InsertJob :execrows
-INSERT INTO "zqschema"."zqjobs_job" (id, queue, type, version, priority, key, unique_key, unique_while, payload, headers, retention_us, available_at)
-VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11,
-        greatest(($12::timestamptz), statement_timestamp() + ($13::bigint) * interval '1 microsecond'))
+INSERT INTO "zqschema"."zqjobs_job" (id, queue, type, version, priority, key, key_tenant, unique_key, unique_while, payload, headers, retention_us, available_at)
+VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12,
+        greatest(($13::timestamptz), statement_timestamp() + ($14::bigint) * interval '1 microsecond'))
 ON CONFLICT DO NOTHING
 `
 
@@ -518,6 +524,7 @@ type InsertJobsParams struct {
 	Version     int
 	Priority    int
 	Keys        []string
+	KeyTenants  []string
 	Payloads    [][]byte
 	Headers     []string
 	RetentionUs int64
@@ -528,25 +535,25 @@ type InsertJobsParams struct {
 func (q *Queries) InsertJobs(ctx context.Context, p InsertJobsParams) error {
 	return q.statements.own.InsertJobs(ctx, q.conn, OwnInsertJobsParams{
 		Ids: p.Ids, Queue: p.Queue, Type: p.Type, Version: convert.IntToInt32(p.Version),
-		Priority: convert.IntToInt32(p.Priority), Keys: p.Keys, Payloads: p.Payloads,
-		Headers: p.Headers, RetentionUs: p.RetentionUs, DueAt: p.DueAt,
-		DelayUs: p.DelayUs,
+		Priority: convert.IntToInt32(p.Priority), Keys: p.Keys, KeyTenants: p.KeyTenants,
+		Payloads: p.Payloads, Headers: p.Headers, RetentionUs: p.RetentionUs,
+		DueAt: p.DueAt, DelayUs: p.DelayUs,
 	})
 }
 
 func (s *Statements) InsertJobs(p InsertJobsParams) query.Statement {
 	return query.Bind(
 		s.insertJobs, p.Ids, p.Queue, p.Type, convert.IntToInt32(p.Version),
-		convert.IntToInt32(p.Priority), p.Keys, p.Payloads, p.Headers, p.RetentionUs,
-		p.DueAt, p.DelayUs,
+		convert.IntToInt32(p.Priority), p.Keys, p.KeyTenants, p.Payloads, p.Headers,
+		p.RetentionUs, p.DueAt, p.DelayUs,
 	)
 }
 
 const insertJobs = `-- name: InsertJobs :exec
-INSERT INTO "zqschema"."zqjobs_job" (id, queue, type, version, priority, key, payload, headers, retention_us, available_at)
+INSERT INTO "zqschema"."zqjobs_job" (id, queue, type, version, priority, key, key_tenant, payload, headers, retention_us, available_at)
 SELECT unnest(($1::text[])::uuid[]), ($2::text), ($3::text), ($4::integer), ($5::integer),
-       unnest($6::text[]), unnest($7::bytea[]), unnest($8::text[]), ($9::bigint),
-       greatest(($10::timestamptz), statement_timestamp() + ($11::bigint) * interval '1 microsecond')
+       unnest($6::text[]), unnest($7::text[]), unnest($8::bytea[]), unnest($9::text[]), ($10::bigint),
+       greatest(($11::timestamptz), statement_timestamp() + ($12::bigint) * interval '1 microsecond')
 `
 
 func (q *Queries) InspectJob(ctx context.Context, id storage.ID) ([]*query.InspectJobRow, error) {
@@ -554,6 +561,7 @@ func (q *Queries) InspectJob(ctx context.Context, id storage.ID) ([]*query.Inspe
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          pgtype.UUID
 		Queue       string
@@ -572,15 +580,16 @@ func (q *Queries) InspectJob(ctx context.Context, id storage.ID) ([]*query.Inspe
 		ReadAt      time.Time
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.State,
-		&c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile, &c.Headers,
-		&c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs, &c.ReadAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.State, &c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile,
+		&c.Headers, &c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs,
+		&c.ReadAt,
 	}
 	return Many(ctx, q.conn, q.statements.InspectJob(id), columns, func() *query.InspectJobRow {
 		return &query.InspectJobRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome, ID: IDFromUUID(c.ID),
-			Queue: c.Queue, Type: c.Type, State: c.State,
-			Priority: convert.IntFromInt32(c.Priority),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: IDFromUUID(c.ID), Queue: c.Queue, Type: c.Type,
+			State: c.State, Priority: convert.IntFromInt32(c.Priority),
 			Attempts: convert.IntFromInt32(c.Attempts), Cancel: c.Cancel,
 			UniqueKey: IDFromUUID(c.UniqueKey), UniqueWhile: c.UniqueWhile,
 			Headers: c.Headers, LastError: c.LastError, ErrorClass: c.ErrorClass,
@@ -594,7 +603,7 @@ func (s *Statements) InspectJob(id storage.ID) query.Statement {
 }
 
 const inspectJob = `-- name: InspectJob :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
 FROM "zqschema"."zqjobs_job" j WHERE j.id = $1
 `
@@ -654,15 +663,19 @@ SELECT set_config('lock_timeout', '20ms', true)
 // One index range per priority. With a list, the planner may read past jobs that are not due.
 func (q *Queries) ListDueJobs(ctx context.Context, p query.ListDueJobsParams) ([]*query.ListDueJobsRow, error) {
 	var c struct {
-		Seq     int64
-		Fence   int64
-		Key     string
-		Outcome string
+		Seq       int64
+		Fence     int64
+		Key       string
+		KeyTenant string
+		Outcome   string
 	}
-	columns := []any{&c.Seq, &c.Fence, &c.Key, &c.Outcome}
+	columns := []any{
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome,
+	}
 	return Many(ctx, q.conn, q.statements.ListDueJobs(p), columns, func() *query.ListDueJobsRow {
 		return &query.ListDueJobsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome,
 		}
 	})
 }
@@ -674,8 +687,8 @@ func (s *Statements) ListDueJobs(p query.ListDueJobsParams) query.Statement {
 }
 
 const listDueJobs = `-- name: ListDueJobs :many
-SELECT d.seq, d.fence, d.key, d.outcome FROM generate_series(1, 4) AS p(level), LATERAL (
-    SELECT j.seq, j.fence, j.key, j.outcome FROM "zqschema"."zqjobs_job" j WHERE j.queue = ($1::text) AND j.state = ($2::text)
+SELECT d.seq, d.fence, d.key, d.key_tenant, d.outcome FROM generate_series(1, 4) AS p(level), LATERAL (
+    SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome FROM "zqschema"."zqjobs_job" j WHERE j.queue = ($1::text) AND j.state = ($2::text)
       AND j.priority = p.level AND j.available_at <= statement_timestamp() + ($3::bigint) * interval '1 microsecond'
       AND j.available_at >= ($4::timestamptz)
     ORDER BY j.available_at LIMIT $5::integer) AS d
@@ -685,15 +698,19 @@ LIMIT $5::integer
 // ListDueJobs for either the cancelled jobs or the others.
 func (q *Queries) ListExpiredJobs(ctx context.Context, p query.ListExpiredJobsParams) ([]*query.ListExpiredJobsRow, error) {
 	var c struct {
-		Seq     int64
-		Fence   int64
-		Key     string
-		Outcome string
+		Seq       int64
+		Fence     int64
+		Key       string
+		KeyTenant string
+		Outcome   string
 	}
-	columns := []any{&c.Seq, &c.Fence, &c.Key, &c.Outcome}
+	columns := []any{
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome,
+	}
 	return Many(ctx, q.conn, q.statements.ListExpiredJobs(p), columns, func() *query.ListExpiredJobsRow {
 		return &query.ListExpiredJobsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome,
 		}
 	})
 }
@@ -706,8 +723,8 @@ func (s *Statements) ListExpiredJobs(p query.ListExpiredJobsParams) query.Statem
 }
 
 const listExpiredJobs = `-- name: ListExpiredJobs :many
-SELECT d.seq, d.fence, d.key, d.outcome FROM generate_series(1, 4) AS p(level), LATERAL (
-    SELECT j.seq, j.fence, j.key, j.outcome FROM "zqschema"."zqjobs_job" j WHERE j.queue = ($1::text) AND j.state = ($2::text) AND j.cancel = ($3::boolean)
+SELECT d.seq, d.fence, d.key, d.key_tenant, d.outcome FROM generate_series(1, 4) AS p(level), LATERAL (
+    SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome FROM "zqschema"."zqjobs_job" j WHERE j.queue = ($1::text) AND j.state = ($2::text) AND j.cancel = ($3::boolean)
       AND j.priority = p.level AND j.available_at <= statement_timestamp() + ($4::bigint) * interval '1 microsecond'
     ORDER BY j.available_at LIMIT $5::integer) AS d
 LIMIT $5::integer
@@ -719,17 +736,18 @@ func (q *Queries) ListJobCandidates(ctx context.Context, p query.ListJobCandidat
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		Blocked     bool
 		AvailableAt time.Time
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.Blocked, &c.AvailableAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.Blocked, &c.AvailableAt,
 	}
 	return Many(ctx, q.conn, q.statements.ListJobCandidates(p), columns, func() *query.ListJobCandidatesRow {
 		return &query.ListJobCandidatesRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome, Blocked: c.Blocked,
-			AvailableAt: c.AvailableAt,
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, Blocked: c.Blocked, AvailableAt: c.AvailableAt,
 		}
 	})
 }
@@ -742,15 +760,15 @@ func (s *Statements) ListJobCandidates(p query.ListJobCandidatesParams) query.St
 }
 
 const listJobCandidates = `-- name: ListJobCandidates :many
-SELECT j.seq, j.fence, j.key, j.outcome, CAST(coalesce(j.key <> '' AND ((SELECT e.seq FROM "zqschema"."zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' blocked'
-        AND e.seq + 0 < j.seq ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, CAST(coalesce(j.key <> '' AND ((SELECT e.seq FROM "zqschema"."zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' blocked'
+        AND e.seq + 0 < j.seq AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') IS TRUE ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM "zqschema"."zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' ready'
-        AND e.seq + 0 < j.seq ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL
+        AND e.seq + 0 < j.seq AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') IS TRUE ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM "zqschema"."zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
-        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') IS TRUE ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL
     OR (SELECT o.seq FROM "zqschema"."zqjobs_job_hold" o WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
         AND (SELECT count(*) FROM "zqschema"."zqjobs_job" d WHERE d.seq = o.seq AND d.fence = o.fence
-        AND (NOT d.cancel AND 'dead' IN (d.state, d.outcome))) = 1 LIMIT 1) IS NOT NULL), false) AS boolean) AS blocked, j.available_at
+        AND (NOT d.cancel AND 'dead' IN (d.state, d.outcome)) AND (d.key_tenant = j.key_tenant OR d.key_tenant = '' OR j.key_tenant = '')) = 1 LIMIT 1) IS NOT NULL), false) AS boolean) AS blocked, j.available_at
 FROM "zqschema"."zqjobs_job" j
     WHERE j.queue = ($1::text) AND j.state = 'ready' AND j.priority = ($2::integer)
       AND (j.available_at, j.seq) > (($3::timestamptz), ($4::bigint)) AND j.available_at <= statement_timestamp()
@@ -781,18 +799,23 @@ const listJobControls = `-- name: ListJobControls :many
 SELECT c.paused, c.last_tick, c.name FROM "zqschema"."zqjobs_job_control" c ORDER BY c.name
 `
 
-// Returns each key's first blocked job, unless another job holds the key.
+// Returns each key's first blocked job, and whether another job still holds it back.
 func (q *Queries) ListJobHeads(ctx context.Context, p query.ListJobHeadsParams) ([]*query.ListJobHeadsRow, error) {
 	var c struct {
-		Seq     int64
-		Fence   int64
-		Key     string
-		Outcome string
+		Seq       int64
+		Fence     int64
+		Key       string
+		KeyTenant string
+		Outcome   string
+		Held      bool
 	}
-	columns := []any{&c.Seq, &c.Fence, &c.Key, &c.Outcome}
+	columns := []any{
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.Held,
+	}
 	return Many(ctx, q.conn, q.statements.ListJobHeads(p), columns, func() *query.ListJobHeadsRow {
 		return &query.ListJobHeadsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, Held: c.Held,
 		}
 	})
 }
@@ -802,17 +825,17 @@ func (s *Statements) ListJobHeads(p query.ListJobHeadsParams) query.Statement {
 }
 
 const listJobHeads = `-- name: ListJobHeads :many
-SELECT j.seq, j.fence, j.key, j.outcome FROM "zqschema"."zqjobs_job" j
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, CAST(coalesce((SELECT e.seq FROM "zqschema"."zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' ready'
+        AND e.seq + 0 < j.seq AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') IS TRUE ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL
+    OR (SELECT e.seq FROM "zqschema"."zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') IS TRUE ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL
+    OR (SELECT o.seq FROM "zqschema"."zqjobs_job_hold" o WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
+        AND (SELECT count(*) FROM "zqschema"."zqjobs_job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (NOT d.cancel AND 'dead' IN (d.state, d.outcome)) AND (d.key_tenant = j.key_tenant OR d.key_tenant = '' OR j.key_tenant = '')) = 1 LIMIT 1) IS NOT NULL, false) AS boolean) AS held
+FROM "zqschema"."zqjobs_job" j
 WHERE j.seq = ANY (ARRAY(SELECT (SELECT b.seq FROM "zqschema"."zqjobs_job" b
         WHERE b.key = k.value AND b.key <> '' AND b.queue || ' ' || b.state = ($1::text) || ' blocked' ORDER BY b.seq + 0 LIMIT 1)
     FROM unnest($2::text[]) AS k(value)))
-  AND NOT coalesce((SELECT e.seq FROM "zqschema"."zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' ready'
-        AND e.seq + 0 < j.seq ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL
-    OR (SELECT e.seq FROM "zqschema"."zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
-        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL
-    OR (SELECT o.seq FROM "zqschema"."zqjobs_job_hold" o WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
-        AND (SELECT count(*) FROM "zqschema"."zqjobs_job" d WHERE d.seq = o.seq AND d.fence = o.fence
-        AND (NOT d.cancel AND 'dead' IN (d.state, d.outcome))) = 1 LIMIT 1) IS NOT NULL, false)
 `
 
 // Returns the keys of the next jobs in job_key, each with its first ready job unless the key is running.
@@ -835,10 +858,10 @@ func (s *Statements) ListJobKeys(p query.ListJobKeysParams) query.Statement {
 
 const listJobKeys = `-- name: ListJobKeys :many
 SELECT j.key, CAST(coalesce(CASE WHEN (SELECT e.seq FROM "zqschema"."zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
-        ORDER BY e.seq + 0 LIMIT 1) IS NULL
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') IS TRUE ORDER BY e.seq + 0 LIMIT 1) IS NULL
     THEN (SELECT e.seq FROM "zqschema"."zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' ready'
-        ORDER BY e.seq + 0 LIMIT 1) END, 0) AS bigint) AS first_seq
-FROM (SELECT DISTINCT p.key, ($1::text) AS queue
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') IS TRUE ORDER BY e.seq + 0 LIMIT 1) END, 0) AS bigint) AS first_seq
+FROM (SELECT DISTINCT p.key, ($1::text) AS queue, ''::text AS key_tenant
       FROM (SELECT k.key FROM "zqschema"."zqjobs_job" k WHERE k.key > ($2::text) AND k.key <> '' ORDER BY k.key LIMIT $3::integer) AS p) AS j
 `
 
@@ -847,6 +870,7 @@ func (q *Queries) ListJobs(ctx context.Context, p query.ListJobsParams) ([]*quer
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          pgtype.UUID
 		Queue       string
@@ -866,14 +890,15 @@ func (q *Queries) ListJobs(ctx context.Context, p query.ListJobsParams) ([]*quer
 		Size        int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.Version,
-		&c.Attempts, &c.State, &c.Cancel, &c.Cursor, &c.LastError, &c.Headers,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.Version, &c.Attempts, &c.State, &c.Cancel, &c.Cursor, &c.LastError, &c.Headers,
 		&c.CreatedAt, &c.AvailableAt, &c.Payload, &c.Result, &c.Failure, &c.Size,
 	}
 	return Many(ctx, q.conn, q.statements.ListJobs(p), columns, func() *query.ListJobsRow {
 		return &query.ListJobsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome, ID: IDFromUUID(c.ID),
-			Queue: c.Queue, Type: c.Type, Version: convert.IntFromInt32(c.Version),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: IDFromUUID(c.ID), Queue: c.Queue, Type: c.Type,
+			Version:  convert.IntFromInt32(c.Version),
 			Attempts: convert.IntFromInt32(c.Attempts), State: c.State, Cancel: c.Cancel,
 			Cursor: c.Cursor, LastError: c.LastError, Headers: c.Headers,
 			CreatedAt: c.CreatedAt, AvailableAt: c.AvailableAt, Payload: c.Payload,
@@ -892,7 +917,7 @@ func (s *Statements) ListJobs(p query.ListJobsParams) query.Statement {
 }
 
 const listJobs = `-- name: ListJobs :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
        j.created_at, j.available_at, CAST(CASE WHEN ($1::boolean) THEN j.payload ELSE '' END AS bytea) AS payload,
        CAST(CASE WHEN ($1::boolean) THEN j.result ELSE '' END AS text) AS result,
        CAST(CASE WHEN ($1::boolean) THEN j.failure ELSE '' END AS text) AS failure,
@@ -986,7 +1011,50 @@ SELECT j.available_at, j.seq FROM "zqschema"."zqjobs_job" j WHERE j.seq = ANY ($
   AND (j.priority = ($2::integer) AND j.available_at <= statement_timestamp()) IS TRUE
   AND (j.type || '@' || j.version::text) = ANY ($3::text[])
   AND (SELECT e.seq FROM "zqschema"."zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' blocked'
-        AND e.seq + 0 < j.seq ORDER BY e.seq + 0 DESC LIMIT 1) IS NULL
+        AND e.seq + 0 < j.seq AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') IS TRUE ORDER BY e.seq + 0 DESC LIMIT 1) IS NULL
+`
+
+// Reads the first blocked jobs of a key that are ordered with a tenant's, and returns the first of each tenant among them unless it is held back.
+func (q *Queries) ListTenantJobHeads(ctx context.Context, p query.ListTenantJobHeadsParams) ([]*query.ListTenantJobHeadsRow, error) {
+	var c struct {
+		Seq       int64
+		Fence     int64
+		Key       string
+		KeyTenant string
+		Outcome   string
+	}
+	columns := []any{
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome,
+	}
+	return Many(ctx, q.conn, q.statements.ListTenantJobHeads(p), columns, func() *query.ListTenantJobHeadsRow {
+		return &query.ListTenantJobHeadsRow{
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome,
+		}
+	})
+}
+
+func (s *Statements) ListTenantJobHeads(p query.ListTenantJobHeadsParams) query.Statement {
+	return query.Bind(
+		s.listTenantJobHeads, p.Key, p.Queue, p.KeyTenant, convert.IntToInt32(p.Count),
+	)
+}
+
+const listTenantJobHeads = `-- name: ListTenantJobHeads :many
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome FROM "zqschema"."zqjobs_job" j
+WHERE j.seq = ANY (ARRAY(SELECT min(p.seq) FROM (
+        SELECT b.seq, b.key_tenant FROM "zqschema"."zqjobs_job" b
+        WHERE b.key = ($1::text) AND b.key <> '' AND b.queue || ' ' || b.state = ($2::text) || ' blocked'
+          AND (($3::text) = '' OR b.key_tenant IN ('', ($3::text))) IS TRUE
+        ORDER BY b.seq + 0 LIMIT $4::integer) AS p GROUP BY p.key_tenant))
+  AND NOT coalesce((SELECT e.seq FROM "zqschema"."zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' blocked'
+        AND e.seq + 0 < j.seq AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') IS TRUE ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL OR (SELECT e.seq FROM "zqschema"."zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' ready'
+        AND e.seq + 0 < j.seq AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') IS TRUE ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL
+    OR (SELECT e.seq FROM "zqschema"."zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') IS TRUE ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL
+    OR (SELECT o.seq FROM "zqschema"."zqjobs_job_hold" o WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
+        AND (SELECT count(*) FROM "zqschema"."zqjobs_job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (NOT d.cancel AND 'dead' IN (d.state, d.outcome)) AND (d.key_tenant = j.key_tenant OR d.key_tenant = '' OR j.key_tenant = '')) = 1 LIMIT 1) IS NOT NULL, false)
 `
 
 type LocateJobParams = query.CompleteJobParams
@@ -1080,29 +1148,35 @@ func (q *Queries) NextJobOfKey(ctx context.Context, p query.NextJobOfKeyParams) 
 
 func (s *Statements) NextJobOfKey(p query.NextJobOfKeyParams) query.Statement {
 	return query.Bind(
-		s.nextJobOfKey, p.Key, p.Queue, p.After, convert.IntToInt32(p.Priority), p.Type,
-		p.Bounded,
+		s.nextJobOfKey, p.Key, p.Queue, p.After, p.KeyTenant,
+		convert.IntToInt32(p.Priority), p.Type, p.Bounded,
 	)
 }
 
 const nextJobOfKey = `-- name: NextJobOfKey :many
 SELECT n.seq FROM "zqschema"."zqjobs_job" n WHERE n.seq = least((SELECT j.seq FROM "zqschema"."zqjobs_job" j
     WHERE j.key = ($1::text) AND j.key <> '' AND j.queue || ' ' || j.state = ($2::text) || ' ready' AND j.seq + 0 > ($3::bigint)
-    AND (NOT j.cancel AND j.priority <> ($4::integer) AND j.type <> ($5::text)
-        OR ($6::boolean) AND j.seq + 0 = (SELECT j.seq FROM "zqschema"."zqjobs_job" j
-    WHERE j.key = ($1::text) AND j.key <> '' AND j.queue || ' ' || j.state = ($2::text) || ' ready' AND j.seq + 0 > ($3::bigint) ORDER BY j.seq + 0 LIMIT 1 OFFSET 99)) IS TRUE
+    AND (($4::text) = '' OR j.key_tenant IN ('', ($4::text))) IS TRUE
+    AND (NOT j.cancel AND j.priority <> ($5::integer) AND j.type <> ($6::text)
+        OR ($7::boolean) AND j.seq + 0 = (SELECT j.seq FROM "zqschema"."zqjobs_job" j
+    WHERE j.key = ($1::text) AND j.key <> '' AND j.queue || ' ' || j.state = ($2::text) || ' ready' AND j.seq + 0 > ($3::bigint)
+    AND (($4::text) = '' OR j.key_tenant IN ('', ($4::text))) IS TRUE ORDER BY j.seq + 0 LIMIT 1 OFFSET 99)) IS TRUE
     ORDER BY j.seq + 0 LIMIT 1),
     (SELECT j.seq FROM "zqschema"."zqjobs_job" j
     WHERE j.key = ($1::text) AND j.key <> '' AND j.queue || ' ' || j.state = ($2::text) || ' running' AND j.seq + 0 > ($3::bigint)
-    AND (NOT j.cancel AND j.priority <> ($4::integer) AND j.type <> ($5::text)
-        OR ($6::boolean) AND j.seq + 0 = (SELECT j.seq FROM "zqschema"."zqjobs_job" j
-    WHERE j.key = ($1::text) AND j.key <> '' AND j.queue || ' ' || j.state = ($2::text) || ' running' AND j.seq + 0 > ($3::bigint) ORDER BY j.seq + 0 LIMIT 1 OFFSET 99)) IS TRUE
+    AND (($4::text) = '' OR j.key_tenant IN ('', ($4::text))) IS TRUE
+    AND (NOT j.cancel AND j.priority <> ($5::integer) AND j.type <> ($6::text)
+        OR ($7::boolean) AND j.seq + 0 = (SELECT j.seq FROM "zqschema"."zqjobs_job" j
+    WHERE j.key = ($1::text) AND j.key <> '' AND j.queue || ' ' || j.state = ($2::text) || ' running' AND j.seq + 0 > ($3::bigint)
+    AND (($4::text) = '' OR j.key_tenant IN ('', ($4::text))) IS TRUE ORDER BY j.seq + 0 LIMIT 1 OFFSET 99)) IS TRUE
     ORDER BY j.seq + 0 LIMIT 1),
     (SELECT j.seq FROM "zqschema"."zqjobs_job" j
     WHERE j.key = ($1::text) AND j.key <> '' AND j.queue || ' ' || j.state = ($2::text) || ' blocked' AND j.seq + 0 > ($3::bigint)
-    AND (NOT j.cancel AND j.priority <> ($4::integer) AND j.type <> ($5::text)
-        OR ($6::boolean) AND j.seq + 0 = (SELECT j.seq FROM "zqschema"."zqjobs_job" j
-    WHERE j.key = ($1::text) AND j.key <> '' AND j.queue || ' ' || j.state = ($2::text) || ' blocked' AND j.seq + 0 > ($3::bigint) ORDER BY j.seq + 0 LIMIT 1 OFFSET 99)) IS TRUE
+    AND (($4::text) = '' OR j.key_tenant IN ('', ($4::text))) IS TRUE
+    AND (NOT j.cancel AND j.priority <> ($5::integer) AND j.type <> ($6::text)
+        OR ($7::boolean) AND j.seq + 0 = (SELECT j.seq FROM "zqschema"."zqjobs_job" j
+    WHERE j.key = ($1::text) AND j.key <> '' AND j.queue || ' ' || j.state = ($2::text) || ' blocked' AND j.seq + 0 > ($3::bigint)
+    AND (($4::text) = '' OR j.key_tenant IN ('', ($4::text))) IS TRUE ORDER BY j.seq + 0 LIMIT 1 OFFSET 99)) IS TRUE
     ORDER BY j.seq + 0 LIMIT 1))
 `
 
@@ -1195,6 +1269,7 @@ func (q *Queries) RankJobs(ctx context.Context, p query.RankJobsParams) ([]*quer
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          pgtype.UUID
 		Queue       string
@@ -1213,15 +1288,16 @@ func (q *Queries) RankJobs(ctx context.Context, p query.RankJobsParams) ([]*quer
 		ReadAt      time.Time
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.State,
-		&c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile, &c.Headers,
-		&c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs, &c.ReadAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.State, &c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile,
+		&c.Headers, &c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs,
+		&c.ReadAt,
 	}
 	return Many(ctx, q.conn, q.statements.RankJobs(p), columns, func() *query.RankJobsRow {
 		return &query.RankJobsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome, ID: IDFromUUID(c.ID),
-			Queue: c.Queue, Type: c.Type, State: c.State,
-			Priority: convert.IntFromInt32(c.Priority),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: IDFromUUID(c.ID), Queue: c.Queue, Type: c.Type,
+			State: c.State, Priority: convert.IntFromInt32(c.Priority),
 			Attempts: convert.IntFromInt32(c.Attempts), Cancel: c.Cancel,
 			UniqueKey: IDFromUUID(c.UniqueKey), UniqueWhile: c.UniqueWhile,
 			Headers: c.Headers, LastError: c.LastError, ErrorClass: c.ErrorClass,
@@ -1238,7 +1314,7 @@ func (s *Statements) RankJobs(p query.RankJobsParams) query.Statement {
 }
 
 const rankJobs = `-- name: RankJobs :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
 FROM "zqschema"."zqjobs_job" j WHERE j.queue = ($1::text) AND j.state = ($2::text) AND j.priority >= $3 AND j.priority <= $4
 ORDER BY j.priority, j.available_at LIMIT $5::integer
@@ -1345,6 +1421,7 @@ func (q *Queries) TryHoldJob(ctx context.Context, seq int64) ([]*query.TryHoldJo
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          pgtype.UUID
 		Queue       string
@@ -1363,15 +1440,16 @@ func (q *Queries) TryHoldJob(ctx context.Context, seq int64) ([]*query.TryHoldJo
 		ReadAt      time.Time
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.State,
-		&c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile, &c.Headers,
-		&c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs, &c.ReadAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.State, &c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile,
+		&c.Headers, &c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs,
+		&c.ReadAt,
 	}
 	return Many(ctx, q.conn, q.statements.TryHoldJob(seq), columns, func() *query.TryHoldJobRow {
 		return &query.TryHoldJobRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome, ID: IDFromUUID(c.ID),
-			Queue: c.Queue, Type: c.Type, State: c.State,
-			Priority: convert.IntFromInt32(c.Priority),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: IDFromUUID(c.ID), Queue: c.Queue, Type: c.Type,
+			State: c.State, Priority: convert.IntFromInt32(c.Priority),
 			Attempts: convert.IntFromInt32(c.Attempts), Cancel: c.Cancel,
 			UniqueKey: IDFromUUID(c.UniqueKey), UniqueWhile: c.UniqueWhile,
 			Headers: c.Headers, LastError: c.LastError, ErrorClass: c.ErrorClass,
@@ -1385,7 +1463,7 @@ func (s *Statements) TryHoldJob(seq int64) query.Statement {
 }
 
 const tryHoldJob = `-- name: TryHoldJob :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
 FROM "zqschema"."zqjobs_job" j WHERE j.seq = $1 FOR NO KEY UPDATE SKIP LOCKED
 `

@@ -38,6 +38,7 @@ func (q *Queries) FindTrackedJobs(ctx context.Context, uniqueValue string) ([]*q
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          pgtype.UUID
 		Queue       string
@@ -56,15 +57,16 @@ func (q *Queries) FindTrackedJobs(ctx context.Context, uniqueValue string) ([]*q
 		ReadAt      time.Time
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.State,
-		&c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile, &c.Headers,
-		&c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs, &c.ReadAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.State, &c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile,
+		&c.Headers, &c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs,
+		&c.ReadAt,
 	}
 	return Many(ctx, q.conn, q.statements.FindTrackedJobs(uniqueValue), columns, func() *query.FindTrackedJobsRow {
 		return &query.FindTrackedJobsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome, ID: IDFromUUID(c.ID),
-			Queue: c.Queue, Type: c.Type, State: c.State,
-			Priority: convert.IntFromInt32(c.Priority),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: IDFromUUID(c.ID), Queue: c.Queue, Type: c.Type,
+			State: c.State, Priority: convert.IntFromInt32(c.Priority),
 			Attempts: convert.IntFromInt32(c.Attempts), Cancel: c.Cancel,
 			UniqueKey: IDFromUUID(c.UniqueKey), UniqueWhile: c.UniqueWhile,
 			Headers: c.Headers, LastError: c.LastError, ErrorClass: c.ErrorClass,
@@ -78,7 +80,7 @@ func (s *Statements) FindTrackedJobs(uniqueValue string) query.Statement {
 }
 
 const findTrackedJobs = `-- name: FindTrackedJobs :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
 FROM "zqschema"."zqjobs_job" j WHERE j.seq = ANY (ARRAY(SELECT t.seq FROM "zqschema"."zqjobs_job_tracked" t WHERE t.unique_value = ($1::text)))
   AND j.state NOT IN ('ended', 'done', 'dead')

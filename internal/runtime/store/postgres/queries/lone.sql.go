@@ -109,12 +109,13 @@ func (q *Queries) ListLoneMessages(ctx context.Context, p query.ListLoneMessages
 		Replaying   bool
 		Replays     int32
 		ReplayID    pgtype.UUID
+		KeyTenant   string
 	}
 	columns := []any{
 		&c.Consumer, &c.Number, &c.EventID, &c.Type, &c.Version, &c.Source, &c.Topic,
 		&c.Key, &c.Payload, &c.Size, &c.ContentType, &c.Headers, &c.CausationID,
 		&c.CreatedAt, &c.Attempts, &c.LastError, &c.DiedAt, &c.Blocking, &c.Replaying,
-		&c.Replays, &c.ReplayID,
+		&c.Replays, &c.ReplayID, &c.KeyTenant,
 	}
 	return Many(ctx, q.conn, q.statements.ListLoneMessages(p), columns, func() *query.ListLoneMessagesRow {
 		return &query.ListLoneMessagesRow{
@@ -126,6 +127,7 @@ func (q *Queries) ListLoneMessages(ctx context.Context, p query.ListLoneMessages
 			Attempts: convert.IntFromInt32(c.Attempts), LastError: c.LastError,
 			DiedAt: c.DiedAt, Blocking: c.Blocking, Replaying: c.Replaying,
 			Replays: convert.IntFromInt32(c.Replays), ReplayID: IDFromUUID(c.ReplayID),
+			KeyTenant: c.KeyTenant,
 		}
 	})
 }
@@ -140,7 +142,7 @@ const listLoneMessages = `-- name: ListLoneMessages :many
 SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
        (CASE WHEN octet_length(d.payload) <= $1::bigint THEN d.payload ELSE '' END)::bytea AS payload,
        octet_length(d.payload)::bigint AS size, d.content_type, d.headers,
-       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
+       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id, d.key_tenant
 FROM "zqschema"."zqinbox_inbox_dead" d
 WHERE d.number = ANY ($2::bigint[]) AND CASE WHEN d.key = '' THEN (
     SELECT o.number FROM "zqschema"."zqinbox_inbox_dead" o WHERE o.event_id BETWEEN d.event_id AND d.event_id

@@ -283,7 +283,7 @@ FROM (VALUES ('"zqschema"."zqprefix_outbox"', 'rawd'), ('"zqschema"."zqprefix_ou
              ('"zqschema"."zqprefix_outbox_relay"', 'rawd'), ('"zqschema"."zqprefix_outbox_shard"', 'raw'), ('"zqschema"."zqprefix_outbox_action"', 'rawd'),
              ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'), ('"zqschema"."zqkeys_idempotency_key"', 'rawd'), ('"zqschema"."zqprefix_outbox_sent"', 'rad'),
              ('"zqschema"."zqinbox_inbox"', 'rad'), ('"zqschema"."zqinbox_inbox_attempt"', 'rawd'), ('"zqschema"."zqinbox_inbox_dead"', 'rawd'),
-             ('"zqschema"."zqinbox_inbox_hold"', 'rawd'), ('"zqschema"."zqinbox_inbox_horizon"', 'raw')) AS t(name, commands)
+             ('"zqschema"."zqinbox_inbox_hold"', 'rawd'), ('"zqschema"."zqinbox_inbox_backoff"', 'rawd'), ('"zqschema"."zqinbox_inbox_horizon"', 'raw')) AS t(name, commands)
 JOIN (VALUES ('r', 'SELECT'), ('a', 'INSERT'), ('w', 'UPDATE'), ('d', 'DELETE')) AS c(command, privilege) ON strpos(t.commands, c.command) > 0
 WHERE row_security_active(t.name) AND has_table_privilege(t.name, c.privilege) AND (
     SELECT bool_or(p.polpermissive AND x.open) AND bool_and(p.polpermissive OR x.open)
@@ -365,7 +365,7 @@ FROM (VALUES ('"zqschema"."zqprefix_outbox"', 'rawd'), ('"zqschema"."zqprefix_ou
              ('"zqschema"."zqprefix_outbox_relay"', 'rawd'), ('"zqschema"."zqprefix_outbox_shard"', 'raw'), ('"zqschema"."zqprefix_outbox_action"', 'rawd'),
              ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'), ('"zqschema"."zqprefix_outbox_sent"', 'rad'),
              ('"zqschema"."zqinbox_inbox"', 'rad'), ('"zqschema"."zqinbox_inbox_attempt"', 'rawd'), ('"zqschema"."zqinbox_inbox_dead"', 'rawd'),
-             ('"zqschema"."zqinbox_inbox_hold"', 'rawd'), ('"zqschema"."zqinbox_inbox_horizon"', 'raw')) AS t(name, commands)
+             ('"zqschema"."zqinbox_inbox_hold"', 'rawd'), ('"zqschema"."zqinbox_inbox_backoff"', 'rawd'), ('"zqschema"."zqinbox_inbox_horizon"', 'raw')) AS t(name, commands)
 JOIN (VALUES ('r', 'SELECT'), ('a', 'INSERT'), ('w', 'UPDATE'), ('d', 'DELETE')) AS c(command, privilege) ON strpos(t.commands, c.command) > 0
 WHERE row_security_active(t.name) AND has_table_privilege(t.name, c.privilege) AND (
     SELECT bool_or(p.polpermissive AND x.open) AND bool_and(p.polpermissive OR x.open)
@@ -705,7 +705,7 @@ FROM (VALUES ('"zqschema"."zqprefix_outbox"', 'rawd'), ('"zqschema"."zqprefix_ou
              ('"zqschema"."zqprefix_outbox_relay"', 'rawd'), ('"zqschema"."zqprefix_outbox_shard"', 'raw'), ('"zqschema"."zqprefix_outbox_action"', 'rawd'),
              ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'), ('"zqschema"."zqkeys_idempotency_key"', 'rawd'),
              ('"zqschema"."zqinbox_inbox"', 'rad'), ('"zqschema"."zqinbox_inbox_attempt"', 'rawd'), ('"zqschema"."zqinbox_inbox_dead"', 'rawd'),
-             ('"zqschema"."zqinbox_inbox_hold"', 'rawd'), ('"zqschema"."zqinbox_inbox_horizon"', 'raw')) AS t(name, commands)
+             ('"zqschema"."zqinbox_inbox_hold"', 'rawd'), ('"zqschema"."zqinbox_inbox_backoff"', 'rawd'), ('"zqschema"."zqinbox_inbox_horizon"', 'raw')) AS t(name, commands)
 JOIN (VALUES ('r', 'SELECT'), ('a', 'INSERT'), ('w', 'UPDATE'), ('d', 'DELETE')) AS c(command, privilege) ON strpos(t.commands, c.command) > 0
 WHERE row_security_active(t.name) AND has_table_privilege(t.name, c.privilege) AND (
     SELECT bool_or(p.polpermissive AND x.open) AND bool_and(p.polpermissive OR x.open)
@@ -764,7 +764,7 @@ FROM (VALUES ('"zqschema"."zqprefix_outbox"', 'rawd'), ('"zqschema"."zqprefix_ou
              ('"zqschema"."zqprefix_outbox_relay"', 'rawd'), ('"zqschema"."zqprefix_outbox_shard"', 'raw'), ('"zqschema"."zqprefix_outbox_action"', 'rawd'),
              ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'),
              ('"zqschema"."zqinbox_inbox"', 'rad'), ('"zqschema"."zqinbox_inbox_attempt"', 'rawd'), ('"zqschema"."zqinbox_inbox_dead"', 'rawd'),
-             ('"zqschema"."zqinbox_inbox_hold"', 'rawd'), ('"zqschema"."zqinbox_inbox_horizon"', 'raw')) AS t(name, commands)
+             ('"zqschema"."zqinbox_inbox_hold"', 'rawd'), ('"zqschema"."zqinbox_inbox_backoff"', 'rawd'), ('"zqschema"."zqinbox_inbox_horizon"', 'raw')) AS t(name, commands)
 JOIN (VALUES ('r', 'SELECT'), ('a', 'INSERT'), ('w', 'UPDATE'), ('d', 'DELETE')) AS c(command, privilege) ON strpos(t.commands, c.command) > 0
 WHERE row_security_active(t.name) AND has_table_privilege(t.name, c.privilege) AND (
     SELECT bool_or(p.polpermissive AND x.open) AND bool_and(p.polpermissive OR x.open)

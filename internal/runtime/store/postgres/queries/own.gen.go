@@ -135,6 +135,7 @@ type OwnInsertJobParams struct {
 	Version     int32
 	Priority    int32
 	Key         string
+	KeyTenant   string
 	UniqueKey   pgtype.UUID
 	UniqueWhile string
 	Payload     []byte
@@ -151,6 +152,7 @@ type OwnInsertJobsParams struct {
 	Version     int32
 	Priority    int32
 	Keys        []string
+	KeyTenants  []string
 	Payloads    [][]byte
 	Headers     []string
 	RetentionUs int64

@@ -620,13 +620,14 @@ func (q *Queries) ReadDue(ctx context.Context, p query.ReadDueParams) ([]*query.
 		Attempts    int32
 		Interrupted bool
 		NotDue      bool
+		Failed      bool
 		CreatedAt   time.Time
 		Policy      pgtype.Text
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Interrupted,
-		&c.NotDue, &c.CreatedAt, &c.Policy,
+		&c.NotDue, &c.Failed, &c.CreatedAt, &c.Policy,
 	}
 	return Many(ctx, q.conn, q.statements.ReadDue(p), columns, func() *query.ReadDueRow {
 		return &query.ReadDueRow{
@@ -635,7 +636,8 @@ func (q *Queries) ReadDue(ctx context.Context, p query.ReadDueParams) ([]*query.
 			Key: c.Key, Payload: c.Payload, Size: c.Size, ContentType: c.ContentType,
 			Headers: c.Headers, CausationID: IDFromUUID(c.CausationID),
 			Attempts: convert.IntFromInt32(c.Attempts), Interrupted: c.Interrupted,
-			NotDue: c.NotDue, CreatedAt: c.CreatedAt, Policy: TextFromPgText(c.Policy),
+			NotDue: c.NotDue, Failed: c.Failed, CreatedAt: c.CreatedAt,
+			Policy: TextFromPgText(c.Policy),
 		}
 	})
 }
@@ -650,7 +652,8 @@ const readDue = `-- name: ReadDue :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
        (CASE WHEN octet_length(o.payload) <= ($1::bigint) / s.lim AND (o.available_at > now()) IS NOT TRUE
              THEN o.payload ELSE '' END)::bytea AS payload, octet_length(o.payload)::bigint AS size,
-       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
+       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due,
+       COALESCE(o.last_error <> '', false)::boolean AS failed, o.created_at, o.policy
 FROM (SELECT unnest($2::integer[]) AS shard, unnest($3::bigint[]) AS after, unnest($4::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
     SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed FROM "zqschema"."zqprefix_outbox" p
@@ -677,13 +680,14 @@ func (q *Queries) ReadKeys(ctx context.Context, p query.ReadKeysParams) ([]*quer
 		Attempts    int32
 		Interrupted bool
 		NotDue      bool
+		Failed      bool
 		CreatedAt   time.Time
 		Policy      pgtype.Text
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Interrupted,
-		&c.NotDue, &c.CreatedAt, &c.Policy,
+		&c.NotDue, &c.Failed, &c.CreatedAt, &c.Policy,
 	}
 	return Many(ctx, q.conn, q.statements.ReadKeys(p), columns, func() *query.ReadKeysRow {
 		return &query.ReadKeysRow{
@@ -692,7 +696,8 @@ func (q *Queries) ReadKeys(ctx context.Context, p query.ReadKeysParams) ([]*quer
 			Key: c.Key, Payload: c.Payload, Size: c.Size, ContentType: c.ContentType,
 			Headers: c.Headers, CausationID: IDFromUUID(c.CausationID),
 			Attempts: convert.IntFromInt32(c.Attempts), Interrupted: c.Interrupted,
-			NotDue: c.NotDue, CreatedAt: c.CreatedAt, Policy: TextFromPgText(c.Policy),
+			NotDue: c.NotDue, Failed: c.Failed, CreatedAt: c.CreatedAt,
+			Policy: TextFromPgText(c.Policy),
 		}
 	})
 }
@@ -707,7 +712,8 @@ const readKeys = `-- name: ReadKeys :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
        (CASE WHEN octet_length(o.payload) <= ($1::bigint) / s.lim AND (o.available_at > now()) IS NOT TRUE
              THEN o.payload ELSE '' END)::bytea AS payload, octet_length(o.payload)::bigint AS size,
-       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
+       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due,
+       COALESCE(o.last_error <> '', false)::boolean AS failed, o.created_at, o.policy
 FROM (SELECT unnest($2::integer[]) AS shard, unnest($3::text[]) AS key, unnest($4::bigint[]) AS first,
              unnest($5::bigint[]) AS last, unnest($6::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
@@ -772,13 +778,14 @@ func (q *Queries) ReadShards(ctx context.Context, p ReadShardsParams) ([]*ReadSh
 		Attempts    int32
 		Interrupted bool
 		NotDue      bool
+		Failed      bool
 		CreatedAt   time.Time
 		Policy      pgtype.Text
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Interrupted,
-		&c.NotDue, &c.CreatedAt, &c.Policy,
+		&c.NotDue, &c.Failed, &c.CreatedAt, &c.Policy,
 	}
 	return Many(ctx, q.conn, q.statements.ReadShards(p), columns, func() *ReadShardsRow {
 		return &ReadShardsRow{
@@ -787,7 +794,8 @@ func (q *Queries) ReadShards(ctx context.Context, p ReadShardsParams) ([]*ReadSh
 			Key: c.Key, Payload: c.Payload, Size: c.Size, ContentType: c.ContentType,
 			Headers: c.Headers, CausationID: IDFromUUID(c.CausationID),
 			Attempts: convert.IntFromInt32(c.Attempts), Interrupted: c.Interrupted,
-			NotDue: c.NotDue, CreatedAt: c.CreatedAt, Policy: TextFromPgText(c.Policy),
+			NotDue: c.NotDue, Failed: c.Failed, CreatedAt: c.CreatedAt,
+			Policy: TextFromPgText(c.Policy),
 		}
 	})
 }
@@ -802,7 +810,8 @@ const readShards = `-- name: ReadShards :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
        (CASE WHEN octet_length(o.payload) <= ($1::bigint) / s.lim AND (o.available_at > now()) IS NOT TRUE
              THEN o.payload ELSE '' END)::bytea AS payload, octet_length(o.payload)::bigint AS size,
-       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
+       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due,
+       COALESCE(o.last_error <> '', false)::boolean AS failed, o.created_at, o.policy
 FROM (SELECT unnest($2::integer[]) AS shard, unnest($3::bigint[]) AS after, unnest($4::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
     SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed FROM "zqschema"."zqprefix_outbox" p
@@ -844,13 +853,14 @@ func (q *Queries) ReadShardsWithStatus(ctx context.Context, p ReadShardsWithStat
 		Attempts    int32
 		Interrupted bool
 		NotDue      bool
+		Failed      bool
 		CreatedAt   time.Time
 		Policy      pgtype.Text
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Interrupted,
-		&c.NotDue, &c.CreatedAt, &c.Policy,
+		&c.NotDue, &c.Failed, &c.CreatedAt, &c.Policy,
 	}
 	return Many(ctx, q.conn, q.statements.ReadShardsWithStatus(p), columns, func() *ReadShardsWithStatusRow {
 		return &ReadShardsWithStatusRow{
@@ -859,7 +869,8 @@ func (q *Queries) ReadShardsWithStatus(ctx context.Context, p ReadShardsWithStat
 			Key: c.Key, Payload: c.Payload, Size: c.Size, ContentType: c.ContentType,
 			Headers: c.Headers, CausationID: IDFromUUID(c.CausationID),
 			Attempts: convert.IntFromInt32(c.Attempts), Interrupted: c.Interrupted,
-			NotDue: c.NotDue, CreatedAt: c.CreatedAt, Policy: TextFromPgText(c.Policy),
+			NotDue: c.NotDue, Failed: c.Failed, CreatedAt: c.CreatedAt,
+			Policy: TextFromPgText(c.Policy),
 		}
 	})
 }
@@ -875,7 +886,8 @@ const readShardsWithStatus = `-- name: ReadShardsWithStatus :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
        (CASE WHEN octet_length(o.payload) <= ($1::bigint) / s.lim AND (o.available_at > now()) IS NOT TRUE
              THEN o.payload ELSE '' END)::bytea AS payload, octet_length(o.payload)::bigint AS size,
-       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
+       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due,
+       COALESCE(o.last_error <> '', false)::boolean AS failed, o.created_at, o.policy
 FROM (SELECT unnest($2::integer[]) AS shard, unnest($3::bigint[]) AS after, unnest($4::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
     SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed FROM "zqschema"."zqprefix_outbox" p
@@ -898,7 +910,7 @@ SELECT -1, 0, $6::uuid, '', 0, '', concat_ws(' ',
            (SELECT d.due_at FROM "zqschema"."zqprefix_outbox_delayed" d
             WHERE d.due_at >= $9::timestamptz AND d.due_at <= now() ORDER BY d.due_at LIMIT 1) IS NOT NULL,
            pg_current_snapshot()),
-       ''::bytea, 0, '', NULL, NULL, 0, false, false, now(), NULL
+       ''::bytea, 0, '', NULL, NULL, 0, false, false, false, now(), NULL
 FROM (SELECT pg_sequence_last_value('"zqschema"."zqprefix_outbox_seq"'::regclass) AS seq OFFSET 0) AS q
 `
 

@@ -50,6 +50,7 @@ type Statements struct {
 	countRelaysAndShards                     string
 	countRetryingJobs                        string
 	countSent                                string
+	deleteBackoffs                           string
 	deleteEvents                             string
 	deleteExpiredKey                         string
 	deleteHeldMessages                       string
@@ -103,8 +104,10 @@ type Statements struct {
 	getJobs                                  string
 	guardJob                                 string
 	holdJob                                  string
+	hurryBackoffs                            string
 	hurryEvents                              string
 	hurryHolds                               string
+	hurryHoldsOfBackoffs                     string
 	insertDelayed                            string
 	insertEvent                              string
 	insertEventWithPolicy                    string
@@ -126,6 +129,7 @@ type Statements struct {
 	leaveRelay                               string
 	listActions                              string
 	listAttempts                             string
+	listBackoffs                             string
 	listCaptureSlots                         string
 	listDeadMessages                         string
 	listDueJobs                              string
@@ -151,6 +155,7 @@ type Statements struct {
 	listRunningJobs                          string
 	listShards                               string
 	listStartableJobs                        string
+	listTenantJobHeads                       string
 	listUnreachable                          string
 	listUntrackedJobs                        string
 	listWaitingMessages                      string
@@ -217,6 +222,7 @@ type Statements struct {
 	resendEvents                             string
 	retryEvents                              string
 	rewriteAction                            string
+	saveBackoff                              string
 	saveJob                                  string
 	saveJobNote                              string
 	saveProcess                              string
@@ -285,6 +291,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		countRelaysAndShards:                     rename(countRelaysAndShards),
 		countRetryingJobs:                        rename(countRetryingJobs),
 		countSent:                                rename(countSent),
+		deleteBackoffs:                           rename(deleteBackoffs),
 		deleteEvents:                             rename(deleteEvents),
 		deleteExpiredKey:                         rename(deleteExpiredKey),
 		deleteHeldMessages:                       rename(deleteHeldMessages),
@@ -338,8 +345,10 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		getJobs:                                  rename(getJobs),
 		guardJob:                                 rename(guardJob),
 		holdJob:                                  rename(holdJob),
+		hurryBackoffs:                            rename(hurryBackoffs),
 		hurryEvents:                              rename(hurryEvents),
 		hurryHolds:                               rename(hurryHolds),
+		hurryHoldsOfBackoffs:                     rename(hurryHoldsOfBackoffs),
 		insertDelayed:                            rename(insertDelayed),
 		insertEvent:                              rename(insertEvent),
 		insertEventWithPolicy:                    rename(insertEventWithPolicy),
@@ -361,6 +370,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		leaveRelay:                               rename(leaveRelay),
 		listActions:                              rename(listActions),
 		listAttempts:                             rename(listAttempts),
+		listBackoffs:                             rename(listBackoffs),
 		listCaptureSlots:                         rename(listCaptureSlots),
 		listDeadMessages:                         rename(listDeadMessages),
 		listDueJobs:                              rename(listDueJobs),
@@ -386,6 +396,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		listRunningJobs:                          rename(listRunningJobs),
 		listShards:                               rename(listShards),
 		listStartableJobs:                        rename(listStartableJobs),
+		listTenantJobHeads:                       rename(listTenantJobHeads),
 		listUnreachable:                          rename(listUnreachable),
 		listUntrackedJobs:                        rename(listUntrackedJobs),
 		listWaitingMessages:                      rename(listWaitingMessages),
@@ -452,6 +463,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		resendEvents:                             rename(resendEvents),
 		retryEvents:                              rename(retryEvents),
 		rewriteAction:                            rename(rewriteAction),
+		saveBackoff:                              rename(saveBackoff),
 		saveJob:                                  rename(saveJob),
 		saveJobNote:                              rename(saveJobNote),
 		saveProcess:                              rename(saveProcess),

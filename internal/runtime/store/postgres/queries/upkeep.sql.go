@@ -89,13 +89,14 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*query.List
 		Attempts    int32
 		Interrupted bool
 		NotDue      bool
+		Failed      bool
 		CreatedAt   time.Time
 		Policy      pgtype.Text
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Interrupted,
-		&c.NotDue, &c.CreatedAt, &c.Policy,
+		&c.NotDue, &c.Failed, &c.CreatedAt, &c.Policy,
 	}
 	return Many(ctx, q.conn, q.statements.ListEnqueued(newest), columns, func() *query.ListEnqueuedRow {
 		return &query.ListEnqueuedRow{
@@ -104,7 +105,8 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*query.List
 			Key: c.Key, Payload: c.Payload, Size: c.Size, ContentType: c.ContentType,
 			Headers: c.Headers, CausationID: IDFromUUID(c.CausationID),
 			Attempts: convert.IntFromInt32(c.Attempts), Interrupted: c.Interrupted,
-			NotDue: c.NotDue, CreatedAt: c.CreatedAt, Policy: TextFromPgText(c.Policy),
+			NotDue: c.NotDue, Failed: c.Failed, CreatedAt: c.CreatedAt,
+			Policy: TextFromPgText(c.Policy),
 		}
 	})
 }
@@ -115,7 +117,7 @@ func (s *Statements) ListEnqueued(newest int64) query.Statement {
 
 const listEnqueued = `-- name: ListEnqueued :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, octet_length(o.payload)::bigint AS size, o.content_type, o.headers, o.causation_id,
-       o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
+       o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, false::boolean AS failed, o.created_at, o.policy
 FROM "zqschema"."zqprefix_outbox" o
 WHERE o.seq > (SELECT max(n.seq) FROM "zqschema"."zqprefix_outbox" n) - $1::bigint AND o.xid = pg_current_xact_id_if_assigned()
 ORDER BY o.seq
@@ -138,13 +140,14 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*que
 		Attempts    int32
 		Interrupted bool
 		NotDue      bool
+		Failed      bool
 		CreatedAt   time.Time
 		Policy      pgtype.Text
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Interrupted,
-		&c.NotDue, &c.CreatedAt, &c.Policy,
+		&c.NotDue, &c.Failed, &c.CreatedAt, &c.Policy,
 	}
 	return Many(ctx, q.conn, q.statements.ListEnqueuedDelayed(newest), columns, func() *query.ListEnqueuedDelayedRow {
 		return &query.ListEnqueuedDelayedRow{
@@ -153,7 +156,8 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*que
 			Key: c.Key, Payload: c.Payload, Size: c.Size, ContentType: c.ContentType,
 			Headers: c.Headers, CausationID: IDFromUUID(c.CausationID),
 			Attempts: convert.IntFromInt32(c.Attempts), Interrupted: c.Interrupted,
-			NotDue: c.NotDue, CreatedAt: c.CreatedAt, Policy: TextFromPgText(c.Policy),
+			NotDue: c.NotDue, Failed: c.Failed, CreatedAt: c.CreatedAt,
+			Policy: TextFromPgText(c.Policy),
 		}
 	})
 }
@@ -164,7 +168,7 @@ func (s *Statements) ListEnqueuedDelayed(newest int64) query.Statement {
 
 const listEnqueuedDelayed = `-- name: ListEnqueuedDelayed :many
 SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, octet_length(d.payload)::bigint AS size, d.content_type, d.headers, d.causation_id,
-       0::integer AS attempts, false::boolean AS interrupted, true::boolean AS not_due, d.due_at AS created_at, d.policy
+       0::integer AS attempts, false::boolean AS interrupted, true::boolean AS not_due, false::boolean AS failed, d.due_at AS created_at, d.policy
 FROM "zqschema"."zqprefix_outbox_delayed" d
 WHERE d.number > (SELECT max(n.number) FROM "zqschema"."zqprefix_outbox_delayed" n) - $1::bigint AND d.xid = pg_current_xact_id_if_assigned()
 ORDER BY d.number

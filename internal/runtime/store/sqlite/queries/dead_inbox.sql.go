@@ -21,14 +21,15 @@ func (s *Statements) AddDeadMessage(p query.AddDeadMessageParams) query.Statemen
 		convert.BytesToNullText(p.Headers), convert.OptionalIDToBytes(p.CausationID),
 		convert.TimeToInt64(p.CreatedAt), convert.IntToInt64(p.Attempts), p.LastError,
 		convert.BoolToInt64(p.Blocking), convert.OptionalIDToBytes(p.ReplayID),
+		p.KeyTenant,
 	)
 }
 
 const addDeadMessage = `-- name: AddDeadMessage :exec
 INSERT INTO "zqinbox_inbox_dead" (consumer, event_id, type, version, source, topic, key, payload, content_type, headers,
-    causation_id, created_at, attempts, last_error, blocking, replay_id)
+    causation_id, created_at, attempts, last_error, blocking, replay_id, key_tenant)
 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10,
-    ?11, ?12, ?13, ?14, ?15, ?16)
+    ?11, ?12, ?13, ?14, ?15, ?16, ?17)
 ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = max(attempts, excluded.attempts), last_error = excluded.last_error,
     replaying = (replaying AND replays > 0), blocking = excluded.blocking, replay_id = excluded.replay_id
 `
@@ -228,11 +229,11 @@ SELECT f.consumer, f.number, f.event_id, f.type, f.version, f.source, f.topic, f
        CAST(f.size AS INTEGER) AS size, f.content_type, f.headers,
        f.causation_id, f.created_at, f.attempts, f.last_error, f.died_at, f.blocking, f.replaying, f.replays, f.replay_id
 FROM (
-    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
+    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id, key_tenant FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
                CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload,
                length(d.payload) AS size, d.content_type, d.headers,
-               d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
+               d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id, d.key_tenant
         FROM "zqinbox_inbox_dead" d
         WHERE CAST(?2 AS TEXT) <> '[]' AND d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i) AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
@@ -245,11 +246,11 @@ FROM (
               AND (CAST(?14 AS INTEGER) = 2 OR CAST(?14 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
         ORDER BY d.number LIMIT CAST(?15 AS INTEGER))
     UNION ALL
-    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
+    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id, key_tenant FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
                CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload,
                length(d.payload) AS size, d.content_type, d.headers,
-               d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
+               d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id, d.key_tenant
         FROM "zqinbox_inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) <> '' AND d.key = CAST(?8 AS TEXT) AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
@@ -262,11 +263,11 @@ FROM (
               AND (CAST(?14 AS INTEGER) = 2 OR CAST(?14 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
         ORDER BY d.number LIMIT CAST(?15 AS INTEGER))
     UNION ALL
-    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
+    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id, key_tenant FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
                CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload,
                length(d.payload) AS size, d.content_type, d.headers,
-               d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
+               d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id, d.key_tenant
         FROM "zqinbox_inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) = '' AND CAST(?4 AS TEXT) <> '' AND d.consumer = CAST(?4 AS TEXT)
               AND CAST(?14 AS INTEGER) <> 1 AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
@@ -280,11 +281,11 @@ FROM (
               AND (CAST(?14 AS INTEGER) = 2 OR CAST(?14 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
         ORDER BY d.number LIMIT CAST(?15 AS INTEGER))
     UNION ALL
-    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
+    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id, key_tenant FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
                CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload,
                length(d.payload) AS size, d.content_type, d.headers,
-               d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
+               d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id, d.key_tenant
         FROM "zqinbox_inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) = '' AND CAST(?4 AS TEXT) <> '' AND d.consumer = CAST(?4 AS TEXT)
               AND CAST(?14 AS INTEGER) = 1 AND (d.replaying OR d.blocking) AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
@@ -298,11 +299,11 @@ FROM (
               AND (CAST(?14 AS INTEGER) = 2 OR CAST(?14 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
         ORDER BY d.number LIMIT CAST(?15 AS INTEGER))
     UNION ALL
-    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
+    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id, key_tenant FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
                CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload,
                length(d.payload) AS size, d.content_type, d.headers,
-               d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
+               d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id, d.key_tenant
         FROM "zqinbox_inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) = '' AND CAST(?4 AS TEXT) = '' AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
@@ -342,12 +343,13 @@ func (q *Queries) ListWaitingMessages(ctx context.Context, p query.ListWaitingMe
 		Replaying   int64
 		Replays     int64
 		ReplayID    []byte
+		KeyTenant   string
 	}
 	columns := []any{
 		&c.Consumer, &c.Number, &c.EventID, &c.Type, &c.Version, &c.Source, &c.Topic,
 		&c.Key, &c.Payload, &c.Size, &c.ContentType, &c.Headers, &c.CausationID,
 		&c.CreatedAt, &c.Attempts, &c.LastError, &c.DiedAt, &c.Blocking, &c.Replaying,
-		&c.Replays, &c.ReplayID,
+		&c.Replays, &c.ReplayID, &c.KeyTenant,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListWaitingMessages(p), columns, func() *query.ListWaitingMessagesRow {
 		return &query.ListWaitingMessagesRow{
@@ -362,7 +364,7 @@ func (q *Queries) ListWaitingMessages(ctx context.Context, p query.ListWaitingMe
 			Blocking:  convert.BoolFromInt64(c.Blocking),
 			Replaying: convert.BoolFromInt64(c.Replaying),
 			Replays:   convert.IntFromInt64(c.Replays),
-			ReplayID:  convert.IDFromBytes(c.ReplayID),
+			ReplayID:  convert.IDFromBytes(c.ReplayID), KeyTenant: c.KeyTenant,
 		}
 	})
 }
@@ -378,7 +380,7 @@ const listWaitingMessages = `-- name: ListWaitingMessages :many
 SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
        CAST(CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS BLOB) AS payload,
        CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers,
-       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
+       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id, d.key_tenant
 FROM "zqinbox_inbox_dead" d
 WHERE d.consumer = ?2 AND d.number > ?3 AND (d.replaying OR d.blocking) AND NOT (d.blocking AND d.replaying AND d.replays = 0)
   AND (d.replaying OR EXISTS (SELECT 1 FROM "zqinbox_inbox" i

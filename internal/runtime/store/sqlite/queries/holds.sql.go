@@ -22,15 +22,16 @@ func (s *Statements) AddWaitingMessage(p query.AddWaitingMessageParams) query.St
 		convert.BytesToNullText(p.Headers), convert.OptionalIDToBytes(p.CausationID),
 		convert.TimeToInt64(p.CreatedAt), convert.IntToInt64(p.Attempts), p.LastError,
 		convert.BoolToInt64(p.Blocking), convert.OptionalIDToBytes(p.ReplayID),
+		p.KeyTenant,
 	)
 }
 
 const addWaitingMessage = `-- name: AddWaitingMessage :exec
 INSERT INTO "zqinbox_inbox_dead" (consumer, event_id, type, version, source, topic, key, payload, content_type, headers,
-    causation_id, created_at, attempts, last_error, blocking, replay_id, replaying)
+    causation_id, created_at, attempts, last_error, blocking, replay_id, key_tenant, replaying)
 VALUES (?1, ?2, ?3, ?4, ?5, ?6,
     ?7, ?8, ?9, ?10,
-    ?11, ?12, ?13, ?14, ?15, ?16, 1)
+    ?11, ?12, ?13, ?14, ?15, ?16, ?17, 1)
 ON CONFLICT (consumer, event_id, version) DO NOTHING
 `
 
@@ -85,7 +86,7 @@ INSERT INTO "zqinbox_inbox" (consumer, event_id)
 SELECT CAST(?1 AS TEXT), CAST(?2 AS BLOB)
 WHERE EXISTS (SELECT 1 FROM "zqprefix_outbox_meta" m WHERE m.service = CAST(?3 AS TEXT))
   AND EXISTS (SELECT 1 FROM "zqprefix_outbox_schema" v WHERE v.feature = 'outbox' AND 4 BETWEEN v.min_compatible AND v.version)
-  AND EXISTS (SELECT 1 FROM "zqprefix_outbox_schema" v WHERE v.feature = 'inbox' AND 4 BETWEEN v.min_compatible AND v.version)
+  AND EXISTS (SELECT 1 FROM "zqprefix_outbox_schema" v WHERE v.feature = 'inbox' AND 5 BETWEEN v.min_compatible AND v.version)
   AND NOT EXISTS (SELECT 1 FROM "zqinbox_inbox_hold" h WHERE h.consumer = CAST(?1 AS TEXT) AND h.id = CAST(?4 AS BLOB))
 ON CONFLICT DO NOTHING
 `
@@ -170,6 +171,7 @@ const hurryHolds = `-- name: HurryHolds :execrows
 UPDATE "zqinbox_inbox_hold" SET due_at = 0 WHERE head IN (SELECT m.value FROM json_each(CAST(?1 AS TEXT)) AS m)
 `
 
+// Each line of passed has a topic, a space and a tenant, whose messages are left out.
 // The cast keeps the planner from the consumer's indexes.
 func (q *Queries) ListHeldByKey(ctx context.Context, p query.ListHeldByKeyParams) ([]*query.ListHeldByKeyRow, error) {
 	var c struct {
@@ -194,12 +196,13 @@ func (q *Queries) ListHeldByKey(ctx context.Context, p query.ListHeldByKeyParams
 		Replaying   int64
 		Replays     int64
 		ReplayID    []byte
+		KeyTenant   string
 	}
 	columns := []any{
 		&c.Consumer, &c.Number, &c.EventID, &c.Type, &c.Version, &c.Source, &c.Topic,
 		&c.Key, &c.Payload, &c.Size, &c.ContentType, &c.Headers, &c.CausationID,
 		&c.CreatedAt, &c.Attempts, &c.LastError, &c.DiedAt, &c.Blocking, &c.Replaying,
-		&c.Replays, &c.ReplayID,
+		&c.Replays, &c.ReplayID, &c.KeyTenant,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListHeldByKey(p), columns, func() *query.ListHeldByKeyRow {
 		return &query.ListHeldByKeyRow{
@@ -214,15 +217,15 @@ func (q *Queries) ListHeldByKey(ctx context.Context, p query.ListHeldByKeyParams
 			Blocking:  convert.BoolFromInt64(c.Blocking),
 			Replaying: convert.BoolFromInt64(c.Replaying),
 			Replays:   convert.IntFromInt64(c.Replays),
-			ReplayID:  convert.IDFromBytes(c.ReplayID),
+			ReplayID:  convert.IDFromBytes(c.ReplayID), KeyTenant: c.KeyTenant,
 		}
 	})
 }
 
 func (s *Statements) ListHeldByKey(p query.ListHeldByKeyParams) query.Statement {
 	return query.Bind(
-		s.listHeldByKey, p.MaxPayload, p.Key, p.Head, p.Consumer, p.Topic,
-		convert.IntToInt64(p.Count),
+		s.listHeldByKey, p.MaxPayload, p.Key, p.Head, p.Consumer, p.Topic, p.KeyTenant,
+		p.Passed, convert.IntToInt64(p.Count),
 	)
 }
 
@@ -230,11 +233,13 @@ const listHeldByKey = `-- name: ListHeldByKey :many
 SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
        CAST(CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS BLOB) AS payload,
        CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers,
-       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
+       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id, d.key_tenant
 FROM "zqinbox_inbox_dead" d
 WHERE d.key = ?2 AND d.number >= ?3 AND CAST(d.consumer AS TEXT) = CAST(?4 AS TEXT) AND d.blocking
   AND (CAST(?5 AS TEXT) = '' OR d.topic = CAST(?5 AS TEXT))
-ORDER BY d.number LIMIT ?6
+  AND (CAST(?6 AS TEXT) = '' OR d.key_tenant = '' OR d.key_tenant = CAST(?6 AS TEXT))
+  AND instr(CAST(?7 AS TEXT), char(10) || d.topic || ' ' || d.key_tenant || char(10)) = 0
+ORDER BY d.number LIMIT ?8
 `
 
 func (q *Queries) ListHolds(ctx context.Context, p query.ListHoldsParams) ([]*query.ListHoldsRow, error) {
@@ -285,12 +290,13 @@ func (q *Queries) ListMessagesByEvent(ctx context.Context, p query.ListMessagesB
 		Replaying   int64
 		Replays     int64
 		ReplayID    []byte
+		KeyTenant   string
 	}
 	columns := []any{
 		&c.Consumer, &c.Number, &c.EventID, &c.Type, &c.Version, &c.Source, &c.Topic,
 		&c.Key, &c.Payload, &c.Size, &c.ContentType, &c.Headers, &c.CausationID,
 		&c.CreatedAt, &c.Attempts, &c.LastError, &c.DiedAt, &c.Blocking, &c.Replaying,
-		&c.Replays, &c.ReplayID,
+		&c.Replays, &c.ReplayID, &c.KeyTenant,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListMessagesByEvent(p), columns, func() *query.ListMessagesByEventRow {
 		return &query.ListMessagesByEventRow{
@@ -305,7 +311,7 @@ func (q *Queries) ListMessagesByEvent(ctx context.Context, p query.ListMessagesB
 			Blocking:  convert.BoolFromInt64(c.Blocking),
 			Replaying: convert.BoolFromInt64(c.Replaying),
 			Replays:   convert.IntFromInt64(c.Replays),
-			ReplayID:  convert.IDFromBytes(c.ReplayID),
+			ReplayID:  convert.IDFromBytes(c.ReplayID), KeyTenant: c.KeyTenant,
 		}
 	})
 }
@@ -321,13 +327,13 @@ const listMessagesByEvent = `-- name: ListMessagesByEvent :many
 SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
        CAST(CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS BLOB) AS payload,
        CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers,
-       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
+       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id, d.key_tenant
 FROM "zqinbox_inbox_dead" d
 WHERE d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i) AND CAST(d.consumer AS TEXT) = CAST(?3 AS TEXT)
 ORDER BY d.number LIMIT CAST(?4 AS INTEGER)
 `
 
-// Finds the holds whose first message has been replayed, parked or deleted.
+// Finds the holds and the backoffs whose first message has been replayed, parked or deleted.
 func (q *Queries) ListResolvedHeads(ctx context.Context, consumer string) ([]int64, error) {
 	var c struct {
 		Head int64
@@ -346,6 +352,9 @@ const listResolvedHeads = `-- name: ListResolvedHeads :many
 SELECT h.head FROM "zqinbox_inbox_hold" h
 WHERE h.consumer = ?1 AND h.due_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER)
   AND NOT EXISTS (SELECT 1 FROM "zqinbox_inbox_dead" d WHERE d.number = h.head AND d.blocking)
+UNION
+SELECT b.head FROM "zqinbox_inbox_backoff" b
+WHERE b.consumer = ?1 AND NOT EXISTS (SELECT 1 FROM "zqinbox_inbox_dead" d WHERE d.number = b.head AND d.blocking)
 LIMIT 5000
 `
 
@@ -415,7 +424,8 @@ func (s *Statements) ParkHeldMessages(numbers []int64) query.Statement {
 const parkHeldMessages = `-- name: ParkHeldMessages :execrows
 UPDATE "zqinbox_inbox_dead" SET blocking = 0, replaying = 0, replays = 0, last_error = COALESCE(NULLIF(last_error, ''), 'parked by an operator')
 WHERE number IN (SELECT m.value FROM json_each(CAST(?1 AS TEXT)) AS m) AND ((blocking AND replaying AND replays = 0) OR blocking = 0 AND replays > 0
-    OR blocking AND (consumer, event_id) IN (SELECT f.consumer, f.event_id FROM "zqinbox_inbox_dead" f WHERE f.number IN (SELECT h.head FROM "zqinbox_inbox_hold" h)))
+    OR blocking AND (consumer, event_id) IN (SELECT f.consumer, f.event_id FROM "zqinbox_inbox_dead" f WHERE f.number IN (
+        SELECT h.head FROM "zqinbox_inbox_hold" h UNION ALL SELECT b.head FROM "zqinbox_inbox_backoff" b)))
 `
 
 func (q *Queries) ReadHold(ctx context.Context, p query.ReadHoldParams) (*query.ReadHoldRow, error) {

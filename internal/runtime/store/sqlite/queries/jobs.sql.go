@@ -176,6 +176,7 @@ func (q *Queries) FindJobHolder(ctx context.Context, uniqueKey storage.ID) ([]*q
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          []byte
 		Queue       string
@@ -194,15 +195,16 @@ func (q *Queries) FindJobHolder(ctx context.Context, uniqueKey storage.ID) ([]*q
 		ReadAt      int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.State,
-		&c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile, &c.Headers,
-		&c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs, &c.ReadAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.State, &c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile,
+		&c.Headers, &c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs,
+		&c.ReadAt,
 	}
 	return query.Many(ctx, q.conn, q.statements.FindJobHolder(uniqueKey), columns, func() *query.FindJobHolderRow {
 		return &query.FindJobHolderRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
-			ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type, State: c.State,
-			Priority:  convert.IntFromInt64(c.Priority),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
+			State: c.State, Priority: convert.IntFromInt64(c.Priority),
 			Attempts:  convert.IntFromInt64(c.Attempts),
 			Cancel:    convert.BoolFromInt64(c.Cancel),
 			UniqueKey: convert.IDFromBytes(c.UniqueKey), UniqueWhile: c.UniqueWhile,
@@ -220,7 +222,7 @@ func (s *Statements) FindJobHolder(uniqueKey storage.ID) query.Statement {
 }
 
 const findJobHolder = `-- name: FindJobHolder :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "zqjobs_job" j WHERE j.unique_key = ?1
 `
@@ -313,6 +315,7 @@ func (q *Queries) GetJobs(ctx context.Context, p query.GetJobsParams) ([]*query.
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          []byte
 		Queue       string
@@ -332,14 +335,14 @@ func (q *Queries) GetJobs(ctx context.Context, p query.GetJobsParams) ([]*query.
 		Size        int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.Version,
-		&c.Attempts, &c.State, &c.Cancel, &c.Cursor, &c.LastError, &c.Headers,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.Version, &c.Attempts, &c.State, &c.Cancel, &c.Cursor, &c.LastError, &c.Headers,
 		&c.CreatedAt, &c.AvailableAt, &c.Payload, &c.Result, &c.Failure, &c.Size,
 	}
 	return query.Many(ctx, q.conn, q.statements.GetJobs(p), columns, func() *query.GetJobsRow {
 		return &query.GetJobsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
-			ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
 			Version:  convert.IntFromInt64(c.Version),
 			Attempts: convert.IntFromInt64(c.Attempts), State: c.State,
 			Cancel: convert.BoolFromInt64(c.Cancel), Cursor: c.Cursor, LastError: c.LastError,
@@ -357,7 +360,7 @@ func (s *Statements) GetJobs(p query.GetJobsParams) query.Statement {
 }
 
 const getJobs = `-- name: GetJobs :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
        j.created_at, j.available_at, CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.payload ELSE '' END AS BLOB) AS payload,
        CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.result ELSE '' END AS TEXT) AS result,
        CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.failure ELSE '' END AS TEXT) AS failure,
@@ -370,6 +373,7 @@ func (q *Queries) HoldJob(ctx context.Context, seq int64) ([]*query.HoldJobRow, 
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          []byte
 		Queue       string
@@ -388,15 +392,16 @@ func (q *Queries) HoldJob(ctx context.Context, seq int64) ([]*query.HoldJobRow, 
 		ReadAt      int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.State,
-		&c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile, &c.Headers,
-		&c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs, &c.ReadAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.State, &c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile,
+		&c.Headers, &c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs,
+		&c.ReadAt,
 	}
 	return query.Many(ctx, q.conn, q.statements.HoldJob(seq), columns, func() *query.HoldJobRow {
 		return &query.HoldJobRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
-			ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type, State: c.State,
-			Priority:  convert.IntFromInt64(c.Priority),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
+			State: c.State, Priority: convert.IntFromInt64(c.Priority),
 			Attempts:  convert.IntFromInt64(c.Attempts),
 			Cancel:    convert.BoolFromInt64(c.Cancel),
 			UniqueKey: convert.IDFromBytes(c.UniqueKey), UniqueWhile: c.UniqueWhile,
@@ -412,7 +417,7 @@ func (s *Statements) HoldJob(seq int64) query.Statement {
 }
 
 const holdJob = `-- name: HoldJob :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "zqjobs_job" j WHERE j.seq = ?1
 `
@@ -422,26 +427,26 @@ func (q *Queries) InsertJob(ctx context.Context, p query.InsertJobParams) (int64
 	return q.statements.own.InsertJob(ctx, q.conn, OwnInsertJobParams{
 		ID: convert.IDToBytes(p.ID), Queue: p.Queue, Type: p.Type,
 		Version: convert.IntToInt64(p.Version), Priority: convert.IntToInt64(p.Priority),
-		Key: p.Key, UniqueKey: convert.OptionalIDToBytes(p.UniqueKey),
-		UniqueWhile: p.UniqueWhile, Payload: p.Payload, Headers: p.Headers,
-		RetentionUs: p.RetentionUs, DueAt: convert.TimeToInt64(p.DueAt),
-		DelayUs: p.DelayUs,
+		Key: p.Key, KeyTenant: p.KeyTenant,
+		UniqueKey: convert.OptionalIDToBytes(p.UniqueKey), UniqueWhile: p.UniqueWhile,
+		Payload: p.Payload, Headers: p.Headers, RetentionUs: p.RetentionUs,
+		DueAt: convert.TimeToInt64(p.DueAt), DelayUs: p.DelayUs,
 	})
 }
 
 func (s *Statements) InsertJob(p query.InsertJobParams) query.Statement {
 	return query.Bind(
 		s.insertJob, convert.IDToBytes(p.ID), p.Queue, p.Type,
-		convert.IntToInt64(p.Version), convert.IntToInt64(p.Priority), p.Key,
+		convert.IntToInt64(p.Version), convert.IntToInt64(p.Priority), p.Key, p.KeyTenant,
 		convert.OptionalIDToBytes(p.UniqueKey), p.UniqueWhile, p.Payload, p.Headers,
 		p.RetentionUs, convert.TimeToInt64(p.DueAt), p.DelayUs,
 	)
 }
 
 const insertJob = `-- name: InsertJob :execrows
-INSERT INTO "zqjobs_job" (id, queue, type, version, priority, key, unique_key, unique_while, payload, headers, retention_us, available_at)
-VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11,
-        max(CAST(?12 AS INTEGER), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?13 AS INTEGER)))
+INSERT INTO "zqjobs_job" (id, queue, type, version, priority, key, key_tenant, unique_key, unique_while, payload, headers, retention_us, available_at)
+VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12,
+        max(CAST(?13 AS INTEGER), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?14 AS INTEGER)))
 ON CONFLICT DO NOTHING
 `
 
@@ -462,6 +467,7 @@ func (q *Queries) InspectJob(ctx context.Context, id storage.ID) ([]*query.Inspe
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          []byte
 		Queue       string
@@ -480,15 +486,16 @@ func (q *Queries) InspectJob(ctx context.Context, id storage.ID) ([]*query.Inspe
 		ReadAt      int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.State,
-		&c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile, &c.Headers,
-		&c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs, &c.ReadAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.State, &c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile,
+		&c.Headers, &c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs,
+		&c.ReadAt,
 	}
 	return query.Many(ctx, q.conn, q.statements.InspectJob(id), columns, func() *query.InspectJobRow {
 		return &query.InspectJobRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
-			ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type, State: c.State,
-			Priority:  convert.IntFromInt64(c.Priority),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
+			State: c.State, Priority: convert.IntFromInt64(c.Priority),
 			Attempts:  convert.IntFromInt64(c.Attempts),
 			Cancel:    convert.BoolFromInt64(c.Cancel),
 			UniqueKey: convert.IDFromBytes(c.UniqueKey), UniqueWhile: c.UniqueWhile,
@@ -504,7 +511,7 @@ func (s *Statements) InspectJob(id storage.ID) query.Statement {
 }
 
 const inspectJob = `-- name: InspectJob :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "zqjobs_job" j WHERE j.id = ?1
 `
@@ -528,15 +535,19 @@ SELECT CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS now_us
 
 func (q *Queries) ListDueJobs(ctx context.Context, p query.ListDueJobsParams) ([]*query.ListDueJobsRow, error) {
 	var c struct {
-		Seq     int64
-		Fence   int64
-		Key     string
-		Outcome string
+		Seq       int64
+		Fence     int64
+		Key       string
+		KeyTenant string
+		Outcome   string
 	}
-	columns := []any{&c.Seq, &c.Fence, &c.Key, &c.Outcome}
+	columns := []any{
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome,
+	}
 	return query.Many(ctx, q.conn, q.statements.ListDueJobs(p), columns, func() *query.ListDueJobsRow {
 		return &query.ListDueJobsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome,
 		}
 	})
 }
@@ -549,7 +560,7 @@ func (s *Statements) ListDueJobs(p query.ListDueJobsParams) query.Statement {
 }
 
 const listDueJobs = `-- name: ListDueJobs :many
-SELECT j.seq, j.fence, j.key, j.outcome FROM "zqjobs_job" j WHERE j.queue = CAST(?1 AS TEXT) AND j.state = CAST(?2 AS TEXT)
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome FROM "zqjobs_job" j WHERE j.queue = CAST(?1 AS TEXT) AND j.state = CAST(?2 AS TEXT)
   AND j.priority IN (1, 2, 3, 4) AND j.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?3 AS INTEGER)
   AND j.available_at >= CAST(?4 AS INTEGER)
 LIMIT ?5
@@ -558,15 +569,19 @@ LIMIT ?5
 // ListDueJobs for either the cancelled jobs or the others.
 func (q *Queries) ListExpiredJobs(ctx context.Context, p query.ListExpiredJobsParams) ([]*query.ListExpiredJobsRow, error) {
 	var c struct {
-		Seq     int64
-		Fence   int64
-		Key     string
-		Outcome string
+		Seq       int64
+		Fence     int64
+		Key       string
+		KeyTenant string
+		Outcome   string
 	}
-	columns := []any{&c.Seq, &c.Fence, &c.Key, &c.Outcome}
+	columns := []any{
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome,
+	}
 	return query.Many(ctx, q.conn, q.statements.ListExpiredJobs(p), columns, func() *query.ListExpiredJobsRow {
 		return &query.ListExpiredJobsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome,
 		}
 	})
 }
@@ -579,7 +594,7 @@ func (s *Statements) ListExpiredJobs(p query.ListExpiredJobsParams) query.Statem
 }
 
 const listExpiredJobs = `-- name: ListExpiredJobs :many
-SELECT j.seq, j.fence, j.key, j.outcome FROM "zqjobs_job" j WHERE j.queue = CAST(?1 AS TEXT) AND j.state = CAST(?2 AS TEXT) AND j.cancel = ?3
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome FROM "zqjobs_job" j WHERE j.queue = CAST(?1 AS TEXT) AND j.state = CAST(?2 AS TEXT) AND j.cancel = ?3
   AND j.priority IN (1, 2, 3, 4) AND j.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?4 AS INTEGER)
 LIMIT ?5
 `
@@ -590,17 +605,18 @@ func (q *Queries) ListJobCandidates(ctx context.Context, p query.ListJobCandidat
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		Blocked     int64
 		AvailableAt int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.Blocked, &c.AvailableAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.Blocked, &c.AvailableAt,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListJobCandidates(p), columns, func() *query.ListJobCandidatesRow {
 		return &query.ListJobCandidatesRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
-			Blocked:     convert.BoolFromInt64(c.Blocked),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, Blocked: convert.BoolFromInt64(c.Blocked),
 			AvailableAt: convert.TimeFromInt64(c.AvailableAt),
 		}
 	})
@@ -615,15 +631,15 @@ func (s *Statements) ListJobCandidates(p query.ListJobCandidatesParams) query.St
 }
 
 const listJobCandidates = `-- name: ListJobCandidates :many
-SELECT j.seq, j.fence, j.key, j.outcome, CAST(coalesce(j.key <> '' AND ((SELECT e.seq FROM "zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'running'
-        ORDER BY e.seq LIMIT 1) IS NOT NULL
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, CAST(coalesce(j.key <> '' AND ((SELECT e.seq FROM "zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'running'
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.seq LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM "zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'ready'
-        ORDER BY e.seq LIMIT 1) < j.seq
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.seq LIMIT 1) < j.seq
     OR (SELECT o.seq FROM "zqjobs_job_hold" o WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
         AND (SELECT count(*) FROM "zqjobs_job" d WHERE d.seq = o.seq AND d.fence = o.fence
-        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome))) = 1 LIMIT 1) IS NOT NULL
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome)) AND (d.key_tenant = j.key_tenant OR d.key_tenant = '' OR j.key_tenant = '')) = 1 LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM "zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'blocked'
-        ORDER BY e.seq LIMIT 1) < j.seq), false) AS INTEGER) AS blocked, j.available_at
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.seq LIMIT 1) < j.seq), false) AS INTEGER) AS blocked, j.available_at
 FROM "zqjobs_job" j
     WHERE j.queue = CAST(?1 AS TEXT) AND j.state = 'ready' AND j.priority = CAST(?2 AS INTEGER)
       AND (j.available_at, j.seq) > (CAST(?3 AS INTEGER), CAST(?4 AS INTEGER)) AND j.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)
@@ -655,18 +671,23 @@ const listJobControls = `-- name: ListJobControls :many
 SELECT c.paused, c.last_tick, c.name FROM "zqjobs_job_control" c ORDER BY c.name
 `
 
-// Returns each key's first blocked job, unless another job holds the key.
+// Returns each key's first blocked job, and whether another job still holds it back.
 func (q *Queries) ListJobHeads(ctx context.Context, p query.ListJobHeadsParams) ([]*query.ListJobHeadsRow, error) {
 	var c struct {
-		Seq     int64
-		Fence   int64
-		Key     string
-		Outcome string
+		Seq       int64
+		Fence     int64
+		Key       string
+		KeyTenant string
+		Outcome   string
+		Held      int64
 	}
-	columns := []any{&c.Seq, &c.Fence, &c.Key, &c.Outcome}
+	columns := []any{
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.Held,
+	}
 	return query.Many(ctx, q.conn, q.statements.ListJobHeads(p), columns, func() *query.ListJobHeadsRow {
 		return &query.ListJobHeadsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, Held: convert.BoolFromInt64(c.Held),
 		}
 	})
 }
@@ -678,17 +699,17 @@ func (s *Statements) ListJobHeads(p query.ListJobHeadsParams) query.Statement {
 }
 
 const listJobHeads = `-- name: ListJobHeads :many
-SELECT j.seq, j.fence, j.key, j.outcome FROM "zqjobs_job" j
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, CAST(coalesce((SELECT e.seq FROM "zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'running'
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.seq LIMIT 1) IS NOT NULL
+    OR (SELECT e.seq FROM "zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'ready'
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.seq LIMIT 1) < j.seq
+    OR (SELECT o.seq FROM "zqjobs_job_hold" o WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
+        AND (SELECT count(*) FROM "zqjobs_job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome)) AND (d.key_tenant = j.key_tenant OR d.key_tenant = '' OR j.key_tenant = '')) = 1 LIMIT 1) IS NOT NULL, false) AS INTEGER) AS held
+FROM "zqjobs_job" j
 WHERE j.seq IN (SELECT (SELECT b.seq FROM "zqjobs_job" b
         WHERE b.key = k.value AND b.key <> '' AND b.queue = CAST(?1 AS TEXT) AND b.state = 'blocked' ORDER BY b.seq LIMIT 1)
     FROM json_each(CAST(?2 AS TEXT)) AS k)
-  AND NOT coalesce((SELECT e.seq FROM "zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'running'
-        ORDER BY e.seq LIMIT 1) IS NOT NULL
-    OR (SELECT e.seq FROM "zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'ready'
-        ORDER BY e.seq LIMIT 1) < j.seq
-    OR (SELECT o.seq FROM "zqjobs_job_hold" o WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
-        AND (SELECT count(*) FROM "zqjobs_job" d WHERE d.seq = o.seq AND d.fence = o.fence
-        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome))) = 1 LIMIT 1) IS NOT NULL, false)
 `
 
 // Returns the keys of the next jobs in job_key, each with its first ready job unless the key is running.
@@ -711,10 +732,10 @@ func (s *Statements) ListJobKeys(p query.ListJobKeysParams) query.Statement {
 
 const listJobKeys = `-- name: ListJobKeys :many
 SELECT j.key, CAST(coalesce(CASE WHEN (SELECT e.seq FROM "zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'running'
-        ORDER BY e.seq LIMIT 1) IS NULL
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.seq LIMIT 1) IS NULL
     THEN (SELECT e.seq FROM "zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'ready'
-        ORDER BY e.seq LIMIT 1) END, 0) AS INTEGER) AS first_seq
-FROM (SELECT DISTINCT p.key, CAST(?1 AS TEXT) AS queue
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.seq LIMIT 1) END, 0) AS INTEGER) AS first_seq
+FROM (SELECT DISTINCT p.key, CAST(?1 AS TEXT) AS queue, '' AS key_tenant
       FROM (SELECT k.key FROM "zqjobs_job" k WHERE k.key > CAST(?2 AS TEXT) AND k.key <> '' ORDER BY k.key LIMIT ?3) AS p) AS j
 `
 
@@ -723,6 +744,7 @@ func (q *Queries) ListJobs(ctx context.Context, p query.ListJobsParams) ([]*quer
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          []byte
 		Queue       string
@@ -742,14 +764,14 @@ func (q *Queries) ListJobs(ctx context.Context, p query.ListJobsParams) ([]*quer
 		Size        int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.Version,
-		&c.Attempts, &c.State, &c.Cancel, &c.Cursor, &c.LastError, &c.Headers,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.Version, &c.Attempts, &c.State, &c.Cancel, &c.Cursor, &c.LastError, &c.Headers,
 		&c.CreatedAt, &c.AvailableAt, &c.Payload, &c.Result, &c.Failure, &c.Size,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListJobs(p), columns, func() *query.ListJobsRow {
 		return &query.ListJobsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
-			ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
 			Version:  convert.IntFromInt64(c.Version),
 			Attempts: convert.IntFromInt64(c.Attempts), State: c.State,
 			Cancel: convert.BoolFromInt64(c.Cancel), Cursor: c.Cursor, LastError: c.LastError,
@@ -771,7 +793,7 @@ func (s *Statements) ListJobs(p query.ListJobsParams) query.Statement {
 }
 
 const listJobs = `-- name: ListJobs :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
        j.created_at, j.available_at, CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.payload ELSE '' END AS BLOB) AS payload,
        CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.result ELSE '' END AS TEXT) AS result,
        CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.failure ELSE '' END AS TEXT) AS failure,
@@ -869,7 +891,50 @@ SELECT j.available_at, j.seq FROM "zqjobs_job" j WHERE j.seq IN (SELECT v.value 
   AND j.priority = CAST(?2 AS INTEGER) AND j.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)
   AND (j.type || '@' || j.version) IN (SELECT v.value FROM json_each(CAST(?3 AS TEXT)) AS v)
   AND coalesce((SELECT e.seq FROM "zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'blocked'
-        ORDER BY e.seq LIMIT 1), j.seq) >= j.seq
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.seq LIMIT 1), j.seq) >= j.seq
+`
+
+// Reads the first blocked jobs of a key that are ordered with a tenant's, and returns the first of each tenant among them unless it is held back.
+func (q *Queries) ListTenantJobHeads(ctx context.Context, p query.ListTenantJobHeadsParams) ([]*query.ListTenantJobHeadsRow, error) {
+	var c struct {
+		Seq       int64
+		Fence     int64
+		Key       string
+		KeyTenant string
+		Outcome   string
+	}
+	columns := []any{
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome,
+	}
+	return query.Many(ctx, q.conn, q.statements.ListTenantJobHeads(p), columns, func() *query.ListTenantJobHeadsRow {
+		return &query.ListTenantJobHeadsRow{
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome,
+		}
+	})
+}
+
+func (s *Statements) ListTenantJobHeads(p query.ListTenantJobHeadsParams) query.Statement {
+	return query.Bind(
+		s.listTenantJobHeads, p.Key, p.Queue, p.KeyTenant, convert.IntToInt64(p.Count),
+	)
+}
+
+const listTenantJobHeads = `-- name: ListTenantJobHeads :many
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome FROM "zqjobs_job" j
+WHERE j.seq IN (SELECT min(p.seq) FROM (
+        SELECT b.seq, b.key_tenant FROM "zqjobs_job" b
+        WHERE b.key = CAST(?1 AS TEXT) AND b.key <> '' AND b.queue = CAST(?2 AS TEXT) AND b.state = 'blocked'
+          AND (CAST(?3 AS TEXT) = '' OR b.key_tenant = '' OR b.key_tenant = CAST(?3 AS TEXT))
+        ORDER BY b.seq LIMIT CAST(?4 AS INTEGER)) AS p GROUP BY p.key_tenant)
+  AND NOT coalesce((SELECT e.seq FROM "zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'blocked'
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.seq LIMIT 1) < j.seq OR (SELECT e.seq FROM "zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'running'
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.seq LIMIT 1) IS NOT NULL
+    OR (SELECT e.seq FROM "zqjobs_job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'ready'
+        AND (e.key_tenant = j.key_tenant OR e.key_tenant = '' OR j.key_tenant = '') ORDER BY e.seq LIMIT 1) < j.seq
+    OR (SELECT o.seq FROM "zqjobs_job_hold" o WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
+        AND (SELECT count(*) FROM "zqjobs_job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome)) AND (d.key_tenant = j.key_tenant OR d.key_tenant = '' OR j.key_tenant = '')) = 1 LIMIT 1) IS NOT NULL, false)
 `
 
 func (q *Queries) LockJobControl(ctx context.Context, name string) ([]*query.LockJobControlRow, error) {
@@ -948,31 +1013,37 @@ func (q *Queries) NextJobOfKey(ctx context.Context, p query.NextJobOfKeyParams) 
 
 func (s *Statements) NextJobOfKey(p query.NextJobOfKeyParams) query.Statement {
 	return query.Bind(
-		s.nextJobOfKey, p.Key, p.Queue, p.After, convert.IntToInt64(p.Priority), p.Type,
-		convert.BoolToInt64(p.Bounded),
+		s.nextJobOfKey, p.Key, p.Queue, p.After, p.KeyTenant,
+		convert.IntToInt64(p.Priority), p.Type, convert.BoolToInt64(p.Bounded),
 	)
 }
 
 const nextJobOfKey = `-- name: NextJobOfKey :many
 SELECT n.seq FROM (SELECT j.seq FROM "zqjobs_job" j
     WHERE j.key = CAST(?1 AS TEXT) AND j.key <> '' AND j.queue = CAST(?2 AS TEXT) AND j.state = 'ready' AND j.seq > CAST(?3 AS INTEGER)
-    AND ((j.cancel = 0 AND j.priority <> CAST(?4 AS INTEGER) AND j.type <> CAST(?5 AS TEXT))
-        OR (CAST(?6 AS INTEGER) AND j.seq + 0 = (SELECT j.seq FROM "zqjobs_job" j
-    WHERE j.key = CAST(?1 AS TEXT) AND j.key <> '' AND j.queue = CAST(?2 AS TEXT) AND j.state = 'ready' AND j.seq > CAST(?3 AS INTEGER) ORDER BY j.seq LIMIT 1 OFFSET 99)))
+    AND (CAST(?4 AS TEXT) = '' OR j.key_tenant = '' OR j.key_tenant = CAST(?4 AS TEXT))
+    AND ((j.cancel = 0 AND j.priority <> CAST(?5 AS INTEGER) AND j.type <> CAST(?6 AS TEXT))
+        OR (CAST(?7 AS INTEGER) AND j.seq + 0 = (SELECT j.seq FROM "zqjobs_job" j
+    WHERE j.key = CAST(?1 AS TEXT) AND j.key <> '' AND j.queue = CAST(?2 AS TEXT) AND j.state = 'ready' AND j.seq > CAST(?3 AS INTEGER)
+    AND (CAST(?4 AS TEXT) = '' OR j.key_tenant = '' OR j.key_tenant = CAST(?4 AS TEXT)) ORDER BY j.seq LIMIT 1 OFFSET 99)))
     ORDER BY j.seq LIMIT 1) AS n
 UNION ALL
 SELECT n.seq FROM (SELECT j.seq FROM "zqjobs_job" j
     WHERE j.key = CAST(?1 AS TEXT) AND j.key <> '' AND j.queue = CAST(?2 AS TEXT) AND j.state = 'running' AND j.seq > CAST(?3 AS INTEGER)
-    AND ((j.cancel = 0 AND j.priority <> CAST(?4 AS INTEGER) AND j.type <> CAST(?5 AS TEXT))
-        OR (CAST(?6 AS INTEGER) AND j.seq + 0 = (SELECT j.seq FROM "zqjobs_job" j
-    WHERE j.key = CAST(?1 AS TEXT) AND j.key <> '' AND j.queue = CAST(?2 AS TEXT) AND j.state = 'running' AND j.seq > CAST(?3 AS INTEGER) ORDER BY j.seq LIMIT 1 OFFSET 99)))
+    AND (CAST(?4 AS TEXT) = '' OR j.key_tenant = '' OR j.key_tenant = CAST(?4 AS TEXT))
+    AND ((j.cancel = 0 AND j.priority <> CAST(?5 AS INTEGER) AND j.type <> CAST(?6 AS TEXT))
+        OR (CAST(?7 AS INTEGER) AND j.seq + 0 = (SELECT j.seq FROM "zqjobs_job" j
+    WHERE j.key = CAST(?1 AS TEXT) AND j.key <> '' AND j.queue = CAST(?2 AS TEXT) AND j.state = 'running' AND j.seq > CAST(?3 AS INTEGER)
+    AND (CAST(?4 AS TEXT) = '' OR j.key_tenant = '' OR j.key_tenant = CAST(?4 AS TEXT)) ORDER BY j.seq LIMIT 1 OFFSET 99)))
     ORDER BY j.seq LIMIT 1) AS n
 UNION ALL
 SELECT n.seq FROM (SELECT j.seq FROM "zqjobs_job" j
     WHERE j.key = CAST(?1 AS TEXT) AND j.key <> '' AND j.queue = CAST(?2 AS TEXT) AND j.state = 'blocked' AND j.seq > CAST(?3 AS INTEGER)
-    AND ((j.cancel = 0 AND j.priority <> CAST(?4 AS INTEGER) AND j.type <> CAST(?5 AS TEXT))
-        OR (CAST(?6 AS INTEGER) AND j.seq + 0 = (SELECT j.seq FROM "zqjobs_job" j
-    WHERE j.key = CAST(?1 AS TEXT) AND j.key <> '' AND j.queue = CAST(?2 AS TEXT) AND j.state = 'blocked' AND j.seq > CAST(?3 AS INTEGER) ORDER BY j.seq LIMIT 1 OFFSET 99)))
+    AND (CAST(?4 AS TEXT) = '' OR j.key_tenant = '' OR j.key_tenant = CAST(?4 AS TEXT))
+    AND ((j.cancel = 0 AND j.priority <> CAST(?5 AS INTEGER) AND j.type <> CAST(?6 AS TEXT))
+        OR (CAST(?7 AS INTEGER) AND j.seq + 0 = (SELECT j.seq FROM "zqjobs_job" j
+    WHERE j.key = CAST(?1 AS TEXT) AND j.key <> '' AND j.queue = CAST(?2 AS TEXT) AND j.state = 'blocked' AND j.seq > CAST(?3 AS INTEGER)
+    AND (CAST(?4 AS TEXT) = '' OR j.key_tenant = '' OR j.key_tenant = CAST(?4 AS TEXT)) ORDER BY j.seq LIMIT 1 OFFSET 99)))
     ORDER BY j.seq LIMIT 1) AS n
 ORDER BY 1 LIMIT 1
 `
@@ -1000,6 +1071,7 @@ func (q *Queries) RankJobs(ctx context.Context, p query.RankJobsParams) ([]*quer
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          []byte
 		Queue       string
@@ -1018,15 +1090,16 @@ func (q *Queries) RankJobs(ctx context.Context, p query.RankJobsParams) ([]*quer
 		ReadAt      int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.State,
-		&c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile, &c.Headers,
-		&c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs, &c.ReadAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.State, &c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile,
+		&c.Headers, &c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs,
+		&c.ReadAt,
 	}
 	return query.Many(ctx, q.conn, q.statements.RankJobs(p), columns, func() *query.RankJobsRow {
 		return &query.RankJobsRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
-			ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type, State: c.State,
-			Priority:  convert.IntFromInt64(c.Priority),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
+			State: c.State, Priority: convert.IntFromInt64(c.Priority),
 			Attempts:  convert.IntFromInt64(c.Attempts),
 			Cancel:    convert.BoolFromInt64(c.Cancel),
 			UniqueKey: convert.IDFromBytes(c.UniqueKey), UniqueWhile: c.UniqueWhile,
@@ -1045,7 +1118,7 @@ func (s *Statements) RankJobs(p query.RankJobsParams) query.Statement {
 }
 
 const rankJobs = `-- name: RankJobs :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "zqjobs_job" j WHERE j.queue = CAST(?1 AS TEXT) AND j.state = CAST(?2 AS TEXT) AND j.priority >= ?3 AND j.priority <= ?4
 ORDER BY j.priority, j.available_at LIMIT ?5
@@ -1146,6 +1219,7 @@ func (q *Queries) TryHoldJob(ctx context.Context, seq int64) ([]*query.TryHoldJo
 		Seq         int64
 		Fence       int64
 		Key         string
+		KeyTenant   string
 		Outcome     string
 		ID          []byte
 		Queue       string
@@ -1164,15 +1238,16 @@ func (q *Queries) TryHoldJob(ctx context.Context, seq int64) ([]*query.TryHoldJo
 		ReadAt      int64
 	}
 	columns := []any{
-		&c.Seq, &c.Fence, &c.Key, &c.Outcome, &c.ID, &c.Queue, &c.Type, &c.State,
-		&c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile, &c.Headers,
-		&c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs, &c.ReadAt,
+		&c.Seq, &c.Fence, &c.Key, &c.KeyTenant, &c.Outcome, &c.ID, &c.Queue, &c.Type,
+		&c.State, &c.Priority, &c.Attempts, &c.Cancel, &c.UniqueKey, &c.UniqueWhile,
+		&c.Headers, &c.LastError, &c.ErrorClass, &c.AvailableAt, &c.RetentionUs,
+		&c.ReadAt,
 	}
 	return query.Many(ctx, q.conn, q.statements.TryHoldJob(seq), columns, func() *query.TryHoldJobRow {
 		return &query.TryHoldJobRow{
-			Seq: c.Seq, Fence: c.Fence, Key: c.Key, Outcome: c.Outcome,
-			ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type, State: c.State,
-			Priority:  convert.IntFromInt64(c.Priority),
+			Seq: c.Seq, Fence: c.Fence, Key: c.Key, KeyTenant: c.KeyTenant,
+			Outcome: c.Outcome, ID: convert.IDFromBytes(c.ID), Queue: c.Queue, Type: c.Type,
+			State: c.State, Priority: convert.IntFromInt64(c.Priority),
 			Attempts:  convert.IntFromInt64(c.Attempts),
 			Cancel:    convert.BoolFromInt64(c.Cancel),
 			UniqueKey: convert.IDFromBytes(c.UniqueKey), UniqueWhile: c.UniqueWhile,
@@ -1188,7 +1263,7 @@ func (s *Statements) TryHoldJob(seq int64) query.Statement {
 }
 
 const tryHoldJob = `-- name: TryHoldJob :many
-SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "zqjobs_job" j WHERE j.seq = ?1
 `

@@ -102,12 +102,13 @@ func (q *Queries) ListLoneMessages(ctx context.Context, p query.ListLoneMessages
 		Replaying   int64
 		Replays     int64
 		ReplayID    []byte
+		KeyTenant   string
 	}
 	columns := []any{
 		&c.Consumer, &c.Number, &c.EventID, &c.Type, &c.Version, &c.Source, &c.Topic,
 		&c.Key, &c.Payload, &c.Size, &c.ContentType, &c.Headers, &c.CausationID,
 		&c.CreatedAt, &c.Attempts, &c.LastError, &c.DiedAt, &c.Blocking, &c.Replaying,
-		&c.Replays, &c.ReplayID,
+		&c.Replays, &c.ReplayID, &c.KeyTenant,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListLoneMessages(p), columns, func() *query.ListLoneMessagesRow {
 		return &query.ListLoneMessagesRow{
@@ -122,7 +123,7 @@ func (q *Queries) ListLoneMessages(ctx context.Context, p query.ListLoneMessages
 			Blocking:  convert.BoolFromInt64(c.Blocking),
 			Replaying: convert.BoolFromInt64(c.Replaying),
 			Replays:   convert.IntFromInt64(c.Replays),
-			ReplayID:  convert.IDFromBytes(c.ReplayID),
+			ReplayID:  convert.IDFromBytes(c.ReplayID), KeyTenant: c.KeyTenant,
 		}
 	})
 }
@@ -137,7 +138,7 @@ const listLoneMessages = `-- name: ListLoneMessages :many
 SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
        CAST(CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS BLOB) AS payload,
        CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers,
-       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
+       d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id, d.key_tenant
 FROM "zqinbox_inbox_dead" d
 WHERE d.number IN (SELECT m.value FROM json_each(CAST(?2 AS TEXT)) AS m) AND CASE WHEN d.key = '' THEN (
     SELECT o.number FROM "zqinbox_inbox_dead" o INDEXED BY "zqinbox_inbox_dead_event"

@@ -85,6 +85,7 @@ type OwnInsertJobParams struct {
 	Version     int64
 	Priority    int64
 	Key         string
+	KeyTenant   string
 	UniqueKey   []byte
 	UniqueWhile string
 	Payload     []byte

@@ -372,13 +372,14 @@ func (q *Queries) ReadDue(ctx context.Context, p query.ReadDueParams) ([]*query.
 		Attempts    int64
 		Interrupted int64
 		NotDue      int64
+		Failed      int64
 		CreatedAt   int64
 		Policy      *string
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Interrupted,
-		&c.NotDue, &c.CreatedAt, &c.Policy,
+		&c.NotDue, &c.Failed, &c.CreatedAt, &c.Policy,
 	}
 	return query.Many(ctx, q.conn, q.statements.ReadDue(p), columns, func() *query.ReadDueRow {
 		return &query.ReadDueRow{
@@ -389,9 +390,9 @@ func (q *Queries) ReadDue(ctx context.Context, p query.ReadDueParams) ([]*query.
 			CausationID: convert.IDFromBytes(c.CausationID),
 			Attempts:    convert.IntFromInt64(c.Attempts),
 			Interrupted: convert.BoolFromInt64(c.Interrupted),
-			NotDue:      convert.BoolFromInt64(c.NotDue),
-			CreatedAt:   convert.TimeFromInt64(c.CreatedAt),
-			Policy:      convert.TextFromNullText(c.Policy),
+			NotDue:      convert.BoolFromInt64(c.NotDue), Failed: convert.BoolFromInt64(c.Failed),
+			CreatedAt: convert.TimeFromInt64(c.CreatedAt),
+			Policy:    convert.TextFromNullText(c.Policy),
 		}
 	})
 }
@@ -407,7 +408,8 @@ const readDue = `-- name: ReadDue :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
        CAST(CASE WHEN length(o.payload) > CAST(?1 AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
        CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
-       o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
+       o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due,
+       CAST(coalesce(o.last_error <> '', 0) AS INTEGER) AS failed, o.created_at, o.policy
 FROM "zqprefix_outbox" o
 WHERE o.available_at >= CAST(?2 AS INTEGER) AND o.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)
   AND o.seq <= ?3 AND o.shard IN (SELECT s.value FROM json_each(CAST(?4 AS TEXT)) AS s)
@@ -418,7 +420,7 @@ ORDER BY o.available_at LIMIT CAST(?6 AS INTEGER)
 // The queries that read events return the same columns. Shards at the same position are read together, by
 // seq. A payload is left out if it exceeds its share of the byte limit, or if its event is not due. Frequent
 // reads cast their limit, because SQLite would compile them again for each value of a bare parameter.
-// types: shard int, version int, attempts int, headers []byte, created_at time.Time, interrupted bool, not_due bool
+// types: shard int, version int, attempts int, headers []byte, created_at time.Time, interrupted bool, not_due bool, failed bool
 func (q *Queries) ReadEvents(ctx context.Context, p query.ReadEventsParams) ([]*query.ReadEventsRow, error) {
 	var c struct {
 		Shard       int64
@@ -436,13 +438,14 @@ func (q *Queries) ReadEvents(ctx context.Context, p query.ReadEventsParams) ([]*
 		Attempts    int64
 		Interrupted int64
 		NotDue      int64
+		Failed      int64
 		CreatedAt   int64
 		Policy      *string
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Interrupted,
-		&c.NotDue, &c.CreatedAt, &c.Policy,
+		&c.NotDue, &c.Failed, &c.CreatedAt, &c.Policy,
 	}
 	return query.Many(ctx, q.conn, q.statements.ReadEvents(p), columns, func() *query.ReadEventsRow {
 		return &query.ReadEventsRow{
@@ -453,9 +456,9 @@ func (q *Queries) ReadEvents(ctx context.Context, p query.ReadEventsParams) ([]*
 			CausationID: convert.IDFromBytes(c.CausationID),
 			Attempts:    convert.IntFromInt64(c.Attempts),
 			Interrupted: convert.BoolFromInt64(c.Interrupted),
-			NotDue:      convert.BoolFromInt64(c.NotDue),
-			CreatedAt:   convert.TimeFromInt64(c.CreatedAt),
-			Policy:      convert.TextFromNullText(c.Policy),
+			NotDue:      convert.BoolFromInt64(c.NotDue), Failed: convert.BoolFromInt64(c.Failed),
+			CreatedAt: convert.TimeFromInt64(c.CreatedAt),
+			Policy:    convert.TextFromNullText(c.Policy),
 		}
 	})
 }
@@ -471,7 +474,8 @@ const readEvents = `-- name: ReadEvents :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
        CAST(CASE WHEN length(o.payload) > CAST(?1 AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
        CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
-       o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
+       o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due,
+       CAST(coalesce(o.last_error <> '', 0) AS INTEGER) AS failed, o.created_at, o.policy
 FROM "zqprefix_outbox" o
 WHERE o.seq > ?2 AND o.shard IN (SELECT s.value FROM json_each(CAST(?3 AS TEXT)) AS s)
   AND o.seq NOT IN (SELECT k.value FROM json_each(CAST(?4 AS TEXT)) AS k)
@@ -495,13 +499,14 @@ func (q *Queries) ReadKeys(ctx context.Context, p query.ReadKeysParams) ([]*quer
 		Attempts    int64
 		Interrupted int64
 		NotDue      int64
+		Failed      int64
 		CreatedAt   int64
 		Policy      *string
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Interrupted,
-		&c.NotDue, &c.CreatedAt, &c.Policy,
+		&c.NotDue, &c.Failed, &c.CreatedAt, &c.Policy,
 	}
 	return query.Many(ctx, q.conn, q.statements.ReadKeys(p), columns, func() *query.ReadKeysRow {
 		return &query.ReadKeysRow{
@@ -512,9 +517,9 @@ func (q *Queries) ReadKeys(ctx context.Context, p query.ReadKeysParams) ([]*quer
 			CausationID: convert.IDFromBytes(c.CausationID),
 			Attempts:    convert.IntFromInt64(c.Attempts),
 			Interrupted: convert.BoolFromInt64(c.Interrupted),
-			NotDue:      convert.BoolFromInt64(c.NotDue),
-			CreatedAt:   convert.TimeFromInt64(c.CreatedAt),
-			Policy:      convert.TextFromNullText(c.Policy),
+			NotDue:      convert.BoolFromInt64(c.NotDue), Failed: convert.BoolFromInt64(c.Failed),
+			CreatedAt: convert.TimeFromInt64(c.CreatedAt),
+			Policy:    convert.TextFromNullText(c.Policy),
 		}
 	})
 }
@@ -529,7 +534,8 @@ const readKeys = `-- name: ReadKeys :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
        CAST(CASE WHEN length(o.payload) > CAST(?1 AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
        CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
-       o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
+       o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due,
+       CAST(coalesce(o.last_error <> '', 0) AS INTEGER) AS failed, o.created_at, o.policy
 FROM "zqprefix_outbox" o
 WHERE o.seq BETWEEN ?2 AND ?3 AND o.key IN (SELECT k.value FROM json_each(CAST(?4 AS TEXT)) AS k)
 ORDER BY o.seq LIMIT ?5

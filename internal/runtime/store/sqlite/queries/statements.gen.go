@@ -55,6 +55,7 @@ type Statements struct {
 	countRetryingJobs           string
 	countSent                   string
 	countWrite                  string
+	deleteBackoffs              string
 	deleteDelayed               string
 	deleteEvents                string
 	deleteExpiredKey            string
@@ -99,8 +100,10 @@ type Statements struct {
 	freeShards                  string
 	getJobs                     string
 	holdJob                     string
+	hurryBackoffs               string
 	hurryEvents                 string
 	hurryHolds                  string
+	hurryHoldsOfBackoffs        string
 	insertDelayed               string
 	insertEvent                 string
 	insertEventWithPolicy       string
@@ -117,6 +120,7 @@ type Statements struct {
 	leaseHolds                  string
 	listActions                 string
 	listAttempts                string
+	listBackoffs                string
 	listDeadMessages            string
 	listDueJobs                 string
 	listDueKeys                 string
@@ -142,6 +146,7 @@ type Statements struct {
 	listRunningJobs             string
 	listShards                  string
 	listStartableJobs           string
+	listTenantJobHeads          string
 	listUnreachable             string
 	listUntrackedJobs           string
 	listWaitingMessages         string
@@ -193,6 +198,7 @@ type Statements struct {
 	republishEvent              string
 	retryEvent                  string
 	rewriteAction               string
+	saveBackoff                 string
 	saveJob                     string
 	saveJobNote                 string
 	saveProcess                 string
@@ -261,6 +267,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		countRetryingJobs:           rename(countRetryingJobs),
 		countSent:                   rename(countSent),
 		countWrite:                  rename(countWrite),
+		deleteBackoffs:              rename(deleteBackoffs),
 		deleteDelayed:               rename(deleteDelayed),
 		deleteEvents:                rename(deleteEvents),
 		deleteExpiredKey:            rename(deleteExpiredKey),
@@ -305,8 +312,10 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		freeShards:                  rename(freeShards),
 		getJobs:                     rename(getJobs),
 		holdJob:                     rename(holdJob),
+		hurryBackoffs:               rename(hurryBackoffs),
 		hurryEvents:                 rename(hurryEvents),
 		hurryHolds:                  rename(hurryHolds),
+		hurryHoldsOfBackoffs:        rename(hurryHoldsOfBackoffs),
 		insertDelayed:               rename(insertDelayed),
 		insertEvent:                 rename(insertEvent),
 		insertEventWithPolicy:       rename(insertEventWithPolicy),
@@ -323,6 +332,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		leaseHolds:                  rename(leaseHolds),
 		listActions:                 rename(listActions),
 		listAttempts:                rename(listAttempts),
+		listBackoffs:                rename(listBackoffs),
 		listDeadMessages:            rename(listDeadMessages),
 		listDueJobs:                 rename(listDueJobs),
 		listDueKeys:                 rename(listDueKeys),
@@ -348,6 +358,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		listRunningJobs:             rename(listRunningJobs),
 		listShards:                  rename(listShards),
 		listStartableJobs:           rename(listStartableJobs),
+		listTenantJobHeads:          rename(listTenantJobHeads),
 		listUnreachable:             rename(listUnreachable),
 		listUntrackedJobs:           rename(listUntrackedJobs),
 		listWaitingMessages:         rename(listWaitingMessages),
@@ -399,6 +410,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		republishEvent:              rename(republishEvent),
 		retryEvent:                  rename(retryEvent),
 		rewriteAction:               rename(rewriteAction),
+		saveBackoff:                 rename(saveBackoff),
 		saveJob:                     rename(saveJob),
 		saveJobNote:                 rename(saveJobNote),
 		saveProcess:                 rename(saveProcess),

@@ -110,13 +110,14 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*query.List
 		Attempts    int64
 		Interrupted int64
 		NotDue      int64
+		Failed      int64
 		CreatedAt   int64
 		Policy      *string
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Interrupted,
-		&c.NotDue, &c.CreatedAt, &c.Policy,
+		&c.NotDue, &c.Failed, &c.CreatedAt, &c.Policy,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListEnqueued(newest), columns, func() *query.ListEnqueuedRow {
 		return &query.ListEnqueuedRow{
@@ -127,9 +128,9 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*query.List
 			CausationID: convert.IDFromBytes(c.CausationID),
 			Attempts:    convert.IntFromInt64(c.Attempts),
 			Interrupted: convert.BoolFromInt64(c.Interrupted),
-			NotDue:      convert.BoolFromInt64(c.NotDue),
-			CreatedAt:   convert.TimeFromInt64(c.CreatedAt),
-			Policy:      convert.TextFromNullText(c.Policy),
+			NotDue:      convert.BoolFromInt64(c.NotDue), Failed: convert.BoolFromInt64(c.Failed),
+			CreatedAt: convert.TimeFromInt64(c.CreatedAt),
+			Policy:    convert.TextFromNullText(c.Policy),
 		}
 	})
 }
@@ -140,7 +141,8 @@ func (s *Statements) ListEnqueued(newest int64) query.Statement {
 
 const listEnqueued = `-- name: ListEnqueued :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
-       o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
+       o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due,
+       CAST(coalesce(o.last_error <> '', 0) AS INTEGER) AS failed, o.created_at, o.policy
 FROM "zqprefix_outbox" o
 WHERE o.seq > (SELECT max(n.seq) FROM "zqprefix_outbox" n) - CAST(?1 AS INTEGER)
 ORDER BY o.seq
@@ -163,13 +165,14 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*que
 		Attempts    int64
 		Interrupted int64
 		NotDue      int64
+		Failed      int64
 		CreatedAt   int64
 		Policy      *string
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Interrupted,
-		&c.NotDue, &c.CreatedAt, &c.Policy,
+		&c.NotDue, &c.Failed, &c.CreatedAt, &c.Policy,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListEnqueuedDelayed(newest), columns, func() *query.ListEnqueuedDelayedRow {
 		return &query.ListEnqueuedDelayedRow{
@@ -180,9 +183,9 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*que
 			CausationID: convert.IDFromBytes(c.CausationID),
 			Attempts:    convert.IntFromInt64(c.Attempts),
 			Interrupted: convert.BoolFromInt64(c.Interrupted),
-			NotDue:      convert.BoolFromInt64(c.NotDue),
-			CreatedAt:   convert.TimeFromInt64(c.CreatedAt),
-			Policy:      convert.TextFromNullText(c.Policy),
+			NotDue:      convert.BoolFromInt64(c.NotDue), Failed: convert.BoolFromInt64(c.Failed),
+			CreatedAt: convert.TimeFromInt64(c.CreatedAt),
+			Policy:    convert.TextFromNullText(c.Policy),
 		}
 	})
 }
@@ -193,7 +196,8 @@ func (s *Statements) ListEnqueuedDelayed(newest int64) query.Statement {
 
 const listEnqueuedDelayed = `-- name: ListEnqueuedDelayed :many
 SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers, d.causation_id,
-       CAST(0 AS INTEGER) AS attempts, CAST(0 AS INTEGER) AS interrupted, CAST(1 AS INTEGER) AS not_due, d.due_at AS created_at, d.policy
+       CAST(0 AS INTEGER) AS attempts, CAST(0 AS INTEGER) AS interrupted, CAST(1 AS INTEGER) AS not_due, CAST(0 AS INTEGER) AS failed,
+       d.due_at AS created_at, d.policy
 FROM "zqprefix_outbox_delayed" d
 WHERE d.number > (SELECT max(n.number) FROM "zqprefix_outbox_delayed" n) - CAST(?1 AS INTEGER)
 ORDER BY d.number
