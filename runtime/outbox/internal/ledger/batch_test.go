@@ -114,11 +114,6 @@ func TestAKeyIsNotReadOnWhileItsTopicIsDown(t *testing.T) {
 	l.AcceptDue(p, []eventstore.Item{item(21, "a", "up")}, nil)
 	l.ended(now, l.begun(now)[0], acknowledge)
 	l.settledAll()
-	r := l.Resumable()
-	if len(r.Keys) != 1 {
-		t.Fatalf("got %+v, want the key", r.Keys)
-	}
-	l.AcceptResumed(r, []eventstore.Item{item(22, "a", "t")}, nil, now)
 	if r := l.Resumable(); len(r.Keys) != 0 || !l.shards[0].lanes["a"][0].awaitsTopic() {
 		t.Errorf("got %+v to read although the topic cannot be reached", r.Keys)
 	}
@@ -164,6 +159,11 @@ func TestARewindDoesNotForgetWhatGoesBack(t *testing.T) {
 	l.rewind(now)
 	l.mu.Unlock()
 	l.settledAll()
+	if r := l.Resumable(); len(r.Keys) > 1 {
+		t.Errorf("%d keys are read ahead of the rewind", len(r.Keys))
+	}
+	p, _ = l.Plan(now)
+	l.Accept(p, eventstore.ReadResult{}, nil)
 	if got, want := len(l.Resumable().Keys), 20-breakerThreshold-keptProbes; got != want {
 		t.Errorf("%d keys are read, want the %d that were dropped", got, want)
 	}

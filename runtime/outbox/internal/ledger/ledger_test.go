@@ -194,7 +194,7 @@ func fromSeq(e *Event, seq int64, r Result) Result {
 // its events, and get one that may have ended a process: that one is not published with others.
 func TestAStaleEntryHidesNoEventThatTravelsAlone(t *testing.T) {
 	s, topic := newShard(eventstore.Ownership{}), &topic{name: "t"}
-	l := newLane(s, "a")
+	l := &lane{shard: s, isOffered: true}
 	interrupted := item(2, "a", "t")
 	interrupted.Interrupted = true
 	e := &Event{Item: &interrupted, lane: l}
@@ -213,7 +213,7 @@ func TestFifoThatNeverRunsEmptyStaysSmall(t *testing.T) {
 	var q fifo
 	s, topic := newShard(eventstore.Ownership{}), &topic{}
 	newLane := func(seq int64) *lane {
-		l := &lane{shard: s}
+		l := &lane{shard: s, isOffered: true}
 		l.queue = []*Event{{Item: &eventstore.Item{Seq: seq}, lane: l}}
 		s.flight[seq] = l.queue[0]
 		return l

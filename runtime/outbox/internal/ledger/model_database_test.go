@@ -39,14 +39,16 @@ func (m *model) insert(xid uint64) {
 		shard = int32(key[0]) % modelShards
 	}
 	topic := []string{"even", "odd"}[m.seq%2] // a key may have events of several
+	tenant := rapid.SampledFrom(m.tenants).Draw(m.t, "tenant")
 	m.rows = append(m.rows, &modelRow{
 		Type: "x", Version: 1, Key: key, Topic: topic,
-		Shard: shard, Seq: m.seq,
+		Shard: shard, Seq: m.seq, Headers: map[string]string{"tenant": tenant},
 		Policy: eventstore.Policy{
-			Strict: key == strictKey, Unordered: key == unorderedKey,
+			Strict: key == strictKey, Unordered: key == unorderedKey, Scope: "tenant",
 			MaxAttempts: int32(m.seq % 3), // 0 leaves it to the relay
 		}, xid: xid, issued: m.now,
 	})
+	m.keys[m.seq] = m.rows[len(m.rows)-1].Order()
 }
 
 // The policies of the model's keys.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/xid"
 	"pgregory.net/rapid"
@@ -233,12 +234,12 @@ func (m *model) take(t *rapid.T) {
 	}
 	m.checkShare(t, a)
 	m.checkAlone(t, a)
-	keys := map[string]int64{}
+	keys := map[ordering.Key]int64{}
 	for _, other := range append(m.with, a) {
 		for _, e := range other.Events {
-			key := e.OrderingKey()
-			if keys[key] != 0 && key != "" {
-				t.Fatalf("two events of key %s are with workers: %d and %d", key, keys[key], e.Seq)
+			key := e.Order()
+			if keys[key] != 0 && key.Text != "" {
+				t.Fatalf("two events of key %v are with workers: %d and %d", key, keys[key], e.Seq)
 			}
 			keys[key] = e.Seq
 		}
@@ -328,6 +329,9 @@ func (m *model) finish(t *rapid.T) {
 	if m.down[a.topic.name] {
 		results = []Result{Unreachable, Unreachable, Silent}
 	}
+	if a.topic.name == m.healthy {
+		results = []Result{Acknowledged, Acknowledged, Acknowledged, NotTried}
+	}
 	for i := range outcomes {
 		outcomes[i] = Outcome{
 			Result: rapid.SampledFrom(results).Draw(t, "result"), Err: errors.New("drawn"),
@@ -340,6 +344,8 @@ func (m *model) report(t *rapid.T, a *Attempt, outcomes []Outcome) {
 	for i, e := range a.Events {
 		if outcomes[i].Result == Acknowledged {
 			m.wasPublished(t, e)
+		} else if outcomes[i].Result != NotTried {
+			m.failed[e.Topic] = true
 		}
 		if outcomes[i].Result.answered() {
 			m.answered[e.Topic] = m.now
@@ -353,6 +359,7 @@ func (m *model) report(t *rapid.T, a *Attempt, outcomes []Outcome) {
 func (m *model) wasPublished(t *rapid.T, e *Event) {
 	for _, d := range m.ledger.done { // a key goes on before its dead letter is recorded
 		m.dead[d.Seq] = m.dead[d.Seq] || d.Verdict == Dead || d.Verdict == Discarded
+		m.failed[d.Topic] = m.failed[d.Topic] || d.Verdict == Blocking
 	}
 	m.published[e.Seq]++
 	if m.settled[e.Seq] || m.published[e.Seq] > 1 && !m.crashed[e.Seq] {
@@ -372,7 +379,10 @@ func (m *model) wasPublished(t *rapid.T, e *Event) {
 		return
 	}
 	for _, before := range m.order[e.Key][:at] {
-		if m.published[before] == 0 && !m.dead[before] {
+		earlier := m.keys[before]
+		mustWait := earlier.IsRelatedTo(e.Order()) &&
+			(earlier.Topic == e.Topic || !m.failed[earlier.Topic])
+		if mustWait && m.published[before] == 0 && !m.dead[before] {
 			t.Fatalf("key %s: event %d was published before %d", e.Key, e.Seq, before)
 		}
 	}
@@ -398,7 +408,7 @@ func (m *model) settle(t *rapid.T) {
 			m.remove(e.Seq)
 		case Retried, Blocking:
 			r.Attempts, r.Interrupted, r.tried, r.due = e.Attempts, false, true, false
-			r.blocking = e.Verdict == Blocking
+			r.blocking, r.HasFailed, m.failed[e.Topic] = e.Verdict == Blocking, true, true
 		case Discarded:
 			m.dead[e.Seq] = true
 			m.remove(e.Seq)

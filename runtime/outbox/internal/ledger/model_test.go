@@ -1,8 +1,10 @@
 package ledger
 
 import (
+	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"pgregory.net/rapid"
 )
@@ -43,6 +45,12 @@ type model struct {
 	statuses bool
 	// unlocked says that transactions take no locks.
 	unlocked bool
+	// tenants are drawn for each event. The empty one is ordered with all.
+	tenants []string
+	// healthy is a topic that the broker always acknowledges, or "".
+	healthy string
+	keys    map[int64]ordering.Key
+	failed  map[string]bool // the topics in which an event has failed
 	// The relay.
 	ledger    *Ledger
 	now       time.Time
@@ -74,6 +82,10 @@ func newModel(t *rapid.T) *model {
 		dead:    map[int64]bool{},
 		crashed: map[int64]bool{}, graves: map[int64]string{}, down: map[string]bool{},
 	}
+	m.keys, m.failed = map[int64]ordering.Key{}, map[string]bool{}
+	m.tenants = rapid.SampledFrom([][]string{{""}, {"north", "south"}, {"north", "south", ""}}).
+		Draw(t, "tenants")
+	m.healthy = rapid.SampledFrom([]string{"", "even"}).Draw(t, "healthy topic")
 	m.fresh(false)
 	return m
 }
@@ -137,11 +149,41 @@ func (m *model) crash(t *rapid.T) {
 	m.fresh(rapid.Bool().Draw(t, "suspect"))
 }
 
+// finishAllButHeld lets the relay work while the dead letters stay. Only the events that are ordered
+// behind one of them may remain.
+func (m *model) finishAllButHeld(t *rapid.T) {
+	firstFree := func() *modelRow {
+		for n, r := range m.rows {
+			precedes := func(other *modelRow) bool { return other.Order().IsOrderedWith(r.Order()) }
+			if !r.blocking && !slices.ContainsFunc(m.rows[:n], precedes) {
+				return r
+			}
+		}
+		return nil
+	}
+	for round := 0; firstFree() != nil && !m.unlocked; round++ {
+		if r := firstFree(); round == 2000 {
+			t.Fatalf("event %d of %+v waits for another tenant or topic", r.Seq, r.Order())
+		}
+		m.now = m.now.Add(100 * time.Millisecond)
+		for _, r := range m.rows {
+			r.due = !r.blocking
+		}
+		m.step()
+		m.publishAll(t)
+		if m.settles == nil {
+			m.settle(t)
+		}
+		m.record(t)
+	}
+}
+
 // finishEverything lets all transactions commit and the relay work until nothing is pending.
 func (m *model) finishEverything(t *rapid.T) {
 	for len(m.open) > 0 {
 		m.end(t, true)
 	}
+	m.finishAllButHeld(t)
 	for range 2000 {
 		if len(m.rows) == 0 {
 			break

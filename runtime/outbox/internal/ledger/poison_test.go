@@ -55,6 +55,8 @@ func TestOnlyWhatAVanishedRelayMayHaveTriedIsChargedInAdvance(t *testing.T) {
 
 		unordered := item(4, "a", "t")
 		unordered.Policy.Unordered = true
+		s.want("behind a head", s.candidates(true, item(3, "a", "t")), "[]")
+		s.shards[0].lanes["a"][0].skipHead()
 		s.want("of a resumed key", s.candidates(true, item(3, "a", "t"), unordered), "[3]")
 	})
 }

@@ -36,8 +36,12 @@ func earlier(a, b int64) int64 {
 // isBefore reports whether there is an event a, and it precedes b.
 func isBefore(a, b int64) bool { return a != 0 && a < b }
 
-// isFailing reports whether a lane waits because of a failure in its topic.
+// isFailing reports whether a lane waits because of a failure in its topic. A row without a topic
+// may have been meant for any, so no topic passes it.
 func (l *Ledger) isFailing(of *lane) bool {
+	if of.key.Topic == "" {
+		return false
+	}
 	if t := l.topics[of.key.Topic]; of.hasFailedHead || t != nil && t.isOpen() {
 		return true
 	}
