@@ -100,6 +100,11 @@ func Generate(ctx context.Context, in Input) (Result, error) {
 		result.keepOldHashes(old)
 		return result, fmt.Errorf("%s: %w", in.File, err)
 	}
+	if question := askAboutSharedKeys(c, old); question != nil {
+		result.Diagnostics.Add(question...)
+		result.keepOldHashes(old)
+		return result, nil
+	}
 
 	g := newGenerator(in, text, c, old, &result)
 	g.restoreHistory()

@@ -106,6 +106,9 @@ func ImportChanges(old, next *catalogue.Text) []compat.Change {
 		case "":
 		case diag.TopicSame:
 			all[n].Help = "keep the old topic in its consumers' extra_topics until it is drained"
+		case diag.ScopeSame:
+			all[n].Help = "if a handler needs one order for all tenants, ask the producer for " +
+				"shared_key: true"
 		case diag.EnumClosedToOpen:
 			all[n].Help = "make the handlers accept values that they do not know"
 		default:

@@ -115,6 +115,9 @@ func (p place) release(name string) (*Release, error) {
 		m := lock.Normalise(c)
 		compat.NoteRemovals(r.Model, m)
 		m.Removed, m.Announces = r.Model.Removed, r.Model.Announces
+		if r.Model.SharedAllKeys() {
+			m.TenantKeys = false
+		}
 		r.Model = m
 	case locked == nil || locked.lockedFrom != name: // Only its own lock can stand in for it.
 		return nil, fmt.Errorf("cannot compare with %s, which has errors: line %d: %s",

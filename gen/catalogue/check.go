@@ -58,6 +58,7 @@ var checks = []func(*checker){
 	(*checker).resolveSubscriptions,
 	(*checker).checkConsumerRetention,
 	(*checker).resolveJobs,
+	(*checker).resolveSharedKeys,
 	(*checker).resolveEndpoints,
 	(*checker).resolveReconciliations,
 	(*checker).markPersonalData,

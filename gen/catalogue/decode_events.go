@@ -25,6 +25,10 @@ var eventTable = table[eventDraft]{what: "an event", keys: []key[eventDraft]{
 		func(_ *decoder, p source.Pair, e *eventDraft) {
 			e.keyWord = wordOf(p.Value)
 		}},
+	{"shared_key", kindBool, false, sharedKeyHelp,
+		func(_ *decoder, p source.Pair, e *eventDraft) {
+			e.SharedKey, e.sharedKeyWord = p.Value.Text == "true", wordOf(p.Key)
+		}},
 	{"subject", kindTexts, false, subjectHelp,
 		func(d *decoder, p source.Pair, e *eventDraft) {
 			e.subjectWords = d.subjects(p)

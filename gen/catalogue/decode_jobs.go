@@ -31,6 +31,7 @@ type jobDraft struct {
 	valid                     bool
 	args, result              *typeDraft // result is nil if it has no fields
 	queueWord, keyWord        word
+	sharedKeyWord             word // the key itself
 	subjectWords              []word
 	uniqueWords, emittedNames []word
 	deadEmittedNames          []word
@@ -114,6 +115,10 @@ var jobTable = table[jobDraft]{what: "a job", keys: []key[jobDraft]{
 		}},
 	{"key", kindText, false, "the argument whose jobs run one at a time, in order",
 		func(_ *decoder, p source.Pair, j *jobDraft) { j.keyWord = wordOf(p.Value) }},
+	{"shared_key", kindBool, false, sharedKeyHelp,
+		func(_ *decoder, p source.Pair, j *jobDraft) {
+			j.SharedKey, j.sharedKeyWord = p.Value.Text == "true", wordOf(p.Key)
+		}},
 	{"on_failure", kindText, false,
 		"whether later jobs of its key wait behind a dead job: hold (the default) or park",
 		func(d *decoder, p source.Pair, j *jobDraft) {

@@ -105,6 +105,7 @@ type eventDraft struct {
 	fieldDrafts  []*fieldDraft
 
 	orderingWord  word
+	sharedKeyWord word // the key itself
 	reservedWords []word
 	previousWords []word
 	headerPairs   []source.Pair

@@ -19,7 +19,7 @@ func ReadCopy(name string, data []byte) *Text {
 
 // contractKeys are the top-level keys that define events and types, which a copy keeps.
 var contractKeys = []string{
-	"outboxgen", "service", "json", "defaults", "topics", "types", "events", "schemas",
+	"outboxgen", "service", "scope", "json", "defaults", "topics", "types", "events", "schemas",
 }
 
 // contract returns a copy of t that has only the contractKeys.
@@ -62,7 +62,7 @@ func (t *Text) Offered() []string {
 // service that enqueues it.
 var readersKeys = []string{
 	"doc", "topic", "key", "ordering", "payload", "deprecated", "previous_names", "stability",
-	"wire_type", "external", "schema", "subject",
+	"wire_type", "external", "schema", "subject", "shared_key",
 }
 
 // only returns a copy of pairs with just the given keys.
@@ -111,6 +111,18 @@ func (c *Catalogue) needed(names []string) (kept map[string]bool, imported map[*
 	return kept, imported
 }
 
+// copiesScope reports whether a copy of the named events states the scope of c, the catalogue that
+// t declares. An importer orders a copy's events with all tenants' if the copy has no scope. That
+// is also right while the producer has yet to say whether tenants share one of those keys.
+func (t *Text) copiesScope(c *Catalogue, names []string) bool {
+	isUndecided := t.SharedAllKeys && slices.ContainsFunc(c.UnstatedKeys,
+		func(k UnstatedKey) bool { return slices.Contains(names, k.Owner) })
+	hasKey := slices.ContainsFunc(c.Events, func(e *Event) bool {
+		return len(e.Key) > 0 && !e.External && slices.Contains(names, e.TypeName())
+	})
+	return c.Scope != "" && hasKey && !isUndecided
+}
+
 func (t *Text) cut(names []string) (*source.Node, diag.List) {
 	whole := t.contract()
 	c, list := whole.Parse()
@@ -118,10 +130,11 @@ func (t *Text) cut(names []string) (*source.Node, diag.List) {
 		return nil, list
 	}
 	kept, imported := c.needed(names)
+	isScoped := t.copiesScope(c, names)
 	root := &source.Node{Kind: source.Mapping}
 	for _, key := range contractKeys {
 		p := whole.root.Get(key)
-		if p == nil {
+		if p == nil || key == "scope" && !isScoped {
 			continue
 		}
 		value := *p.Value
@@ -136,7 +149,10 @@ func (t *Text) cut(names []string) (*source.Node, diag.List) {
 		if key == "events" {
 			for i, p := range value.Pairs {
 				event := *p.Value
-				event.Pairs = only(event.Pairs, readersKeys)
+				event.Pairs = slices.DeleteFunc(only(event.Pairs, readersKeys),
+					func(p source.Pair) bool {
+						return p.Key.Text == "shared_key" && (!isScoped || p.Value.Text != "true")
+					})
 				value.Pairs[i].Value = c.withSubject(p.Key.Text, &event)
 			}
 		}

@@ -42,6 +42,7 @@ type Job struct {
 	Retention    time.Duration // 0 if the job is deleted when it is done
 	Retry        Retry
 	Key          []*Field   // the path to the ordering key, if any
+	SharedKey    bool       // the key names something that all tenants share
 	OnFailure    string     // hold or park; "" for the default
 	Subject      []*Field   // the first of Subjects, if any
 	Subjects     [][]*Field // the paths to the ids of the people whom the job is about

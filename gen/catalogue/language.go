@@ -65,7 +65,7 @@ var catalogueTable = table[draft]{what: "a catalogue", keys: []key[draft]{
 		"the headers that follow the work through the context, such as [request-id, tenant]",
 		(*decoder).propagate},
 	{"scope", kindText, false,
-		"the propagated header that keeps tenants' derived ids and unique jobs apart, or none",
+		"the propagated header that keeps tenants' keys, ids and unique jobs apart, or none",
 		func(_ *decoder, p source.Pair, c *draft) { c.scopeWord = wordOf(p.Value) }},
 	{"first_tenant", kindText, false,
 		"the tenant that keeps the ids and unique values that it had under scope: none",

@@ -26,7 +26,6 @@ var lints = []func(*linter){
 	(*linter).lintConsumerLoops,
 	(*linter).lintNumberTypes,
 	(*linter).lintUniqueKeys,
-	(*linter).lintKeysOfTenants,
 	(*linter).lintHeaders,
 	(*linter).lintQueues,
 	(*linter).lintJobs,

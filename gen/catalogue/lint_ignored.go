@@ -17,6 +17,10 @@ type ignored struct {
 
 const ignoreHelp = "write # outboxgen:ignore RULE and the reason"
 
+// removedLints are rules of earlier releases. A comment that ignores one is reported as unused, and
+// not as an error, so that the catalogues of those releases can still be generated and compared.
+var removedLints = []string{"LINT_KEY_SCOPE"}
+
 // ignored parses the outboxgen:ignore comments, and reports invalid or unknown directives.
 func (d *decoder) ignored(directives []source.Directive) []ignored {
 	var all []ignored
@@ -29,7 +33,7 @@ func (d *decoder) ignored(directives []source.Directive) []ignored {
 		case len(words) < 3:
 			d.add(diag.New(diag.ValueEmpty, c.Pos, "the comment needs a rule and a reason").
 				WithHelp(ignoreHelp))
-		case !slices.Contains(lintRules(), words[1]):
+		case !slices.Contains(lintRules(), words[1]) && !slices.Contains(removedLints, words[1]):
 			d.add(ruleUnknown(words[1], c.Pos))
 		default:
 			all = append(all, ignored{rule: words[1], line: c.Line, pos: c.Pos})

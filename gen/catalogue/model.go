@@ -46,6 +46,8 @@ type Catalogue struct {
 	Propagate []string
 	// Scope is the propagated header that names the tenant, or "" for none.
 	Scope string
+	// UnstatedKeys lists the ordering keys that belong to a tenant only by default.
+	UnstatedKeys []UnstatedKey
 	// FirstTenant is the value of that header whose ids are the same as without a Scope, or "".
 	FirstTenant string
 	// LegacyDefaults is the value of legacy_defaults, or nil without that key. Package gen refuses
@@ -325,6 +327,8 @@ type Event struct {
 	Topic   string
 	Key     []*Field // the path from the payload to the ordering key; empty without a key
 	Subject []*Field // the first of Subjects; nil for none
+	// SharedKey reports that the key names something that all tenants share.
+	SharedKey bool
 	// Subjects are the paths to the ids of the people whom the event is about.
 	Subjects [][]*Field
 	// ID has the paths to the fields that the event's id is derived from. It is empty for random

@@ -2,7 +2,6 @@ package catalogue
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
@@ -19,7 +18,7 @@ func (k *checker) resolveScope() {
 			k.add(diag.New(diag.KeyMissing, first.pos, "first_tenant needs a header under scope").
 				WithHelp("name the tenant's header, as in scope: tenant, or remove first_tenant"))
 		}
-	case !slices.Contains(k.Propagate, scope.text):
+	case !k.isCopy && !slices.Contains(k.Propagate, scope.text): // A copy lacks propagate.
 		d := diag.New(diag.ValueUnknown, scope.pos, "the header %q is not propagated", scope.text).
 			WithHelp("list it under propagate, or use scope: none")
 		if near := k.nearest(scope.text, k.Propagate); near != "" {
@@ -60,33 +59,4 @@ func (c *draft) requireScope(list *diag.List) {
 		WithHelp("add scope: none to keep the stored ids and unique values; a new service can " +
 			"name the tenant's header, as in scope: tenant, and an existing one then also needs " +
 			"first_tenant"))
-}
-
-// lintKeysOfTenants reports the ordering keys that two tenants may both use. The scope is not part
-// of a key, so such tenants would wait for each other's failures.
-func (l *linter) lintKeysOfTenants() {
-	if l.Scope == "" {
-		return
-	}
-	tenantField := strings.ReplaceAll(strings.ToLower(l.Scope), "-", "_")
-	lintKey := func(owner string, key []*Field, w word) {
-		if len(key) == 0 || key[len(key)-1].Type.Base() == UUID ||
-			strings.Contains(w.text, tenantField) {
-			return
-		}
-		l.list.Add(diag.New(diag.LintKeyScope, w.pos,
-			"the key of %s is not a UUID, and tenants with equal keys wait for each other's "+
-				"failures", owner).
-			WithHelp("use a UUID, or a field that includes the tenant and is named like %s_%s",
-				tenantField, key[len(key)-1].Name))
-	}
-
-	for _, e := range l.eventDrafts {
-		if !e.External && e.Ordering != OrderingNone {
-			lintKey(e.TypeName(), e.Key, e.keyWord)
-		}
-	}
-	for _, j := range l.jobDrafts {
-		lintKey(j.TypeName(), j.Key, j.keyWord)
-	}
 }

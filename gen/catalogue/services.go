@@ -72,7 +72,7 @@ func (t *Text) ParseListed() (*Catalogue, diag.List) {
 	if t.root == nil {
 		return t.Parse()
 	}
-	listedKeys := append([]string{"consumers", "propagate", "scope"}, contractKeys...)
+	listedKeys := append([]string{"consumers", "propagate"}, contractKeys...)
 	t.root.Pairs = only(t.root.Pairs, append([]string{"breaking"}, listedKeys...))
 	reduce := func(entries []source.Pair, keys ...string) {
 		for _, p := range entries {

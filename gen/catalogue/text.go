@@ -19,6 +19,9 @@ type Text struct {
 	Included []string
 	// Imports lists the catalogues whose events or types this one uses.
 	Imports []*Import
+	// SharedAllKeys is lock.Model.SharedAllKeys of the catalogue's lock. Whoever fetches the
+	// catalogue for an import sets it.
+	SharedAllKeys bool
 
 	dir        fs.FS        // the catalogue's directory, or nil
 	root       *source.Node // nil if a file cannot be read

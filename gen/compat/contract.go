@@ -40,6 +40,9 @@ func Contract(m lock.Model) []string {
 		if e.Key != "" {
 			about = append(about, "key "+e.Key)
 		}
+		if e.SharedKey {
+			about = append(about, "shared_key")
+		}
 		if e.Ordering != "" && e.Ordering != catalogue.OrderingStrict {
 			about = append(about, "ordering "+e.Ordering)
 		}
@@ -79,6 +82,9 @@ func workLines(m lock.Model) (lines []string) {
 		j := m.Jobs[name]
 		add(name, "queue", j.Queue)
 		add(name, "key", j.Key)
+		if j.SharedKey {
+			lines = append(lines, name+": shared_key")
+		}
 		add(name, "unique", uniqueness(j))
 		add(name, "schedule", j.Schedule)
 		add(name, "deprecated:", j.Deprecated)

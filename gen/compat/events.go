@@ -266,6 +266,8 @@ func (c *comparer) compareEvent(o owner, old, next lock.Event) {
 				"each other", name,
 				was(old.Key, next.Key)), keepKey)
 	}
+	declaration{c, "events", name}.compareKeySharing(diag.KeySame, sharingOfEvent(old),
+		sharingOfEvent(next))
 	if changesOrdering(old, next) {
 		c.addViolation(diag.OrderingSame, Topology, below(at, "ordering"), name,
 			fmt.Sprintf("the ordering of %s is %s", name,

@@ -103,6 +103,7 @@ func (d declaration) jobIdentity(
 	const help = "keep it; or add an exception (breaking.allow) and deploy when no job is stored"
 	d.check("key", old.Key, next.Key, !same(old.Key, next.Key), harm{diag.JobSameKey, Topology,
 		"old and new jobs can run at once and out of order", help})
+	d.compareKeySharing(diag.JobSameKey, sharingOfJob(old), sharingOfJob(next))
 	sameUnique := old.UniqueWhile == next.UniqueWhile &&
 		slices.EqualFunc(old.UniqueBy, next.UniqueBy, same)
 	d.check("unique", uniqueness(old), uniqueness(next), old.UniqueWhile != "" && !sameUnique,

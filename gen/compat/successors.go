@@ -119,6 +119,10 @@ func (c *comparer) compareRouting(before, name string, old, next lock.Event) {
 		}
 		report(diag.KeySame, "key", "key", old.Key, key, unordered, keepKey)
 	}
+	if old.SharedKey && !next.SharedKey && isOrdered(next) && c.next.Scope != "" {
+		report(diag.KeySame, "shared_key", "shared_key", "true", "false", ": "+tenantsUnordered,
+			keepKey)
+	}
 	if old.Topic != next.Topic {
 		report(diag.TopicSame, "topic", "topic", old.Topic, next.Topic, unordered,
 			"keep the topic; or subscribe consumers to both and add an exception (breaking.allow)")

@@ -150,7 +150,6 @@ const (
 	LintIntID            = "LINT_INT_ID"
 	LintFloatCount       = "LINT_FLOAT_COUNT"
 	LintKeyEventID       = "LINT_KEY_EVENT_ID"
-	LintKeyScope         = "LINT_KEY_SCOPE"
 	LintSubject          = "LINT_SUBJECT"
 	LintSchemaUnrecorded = "LINT_SCHEMA_UNRECORDED"
 	LintDefinitionField  = "LINT_DEFINITION_FIELD"
@@ -394,7 +393,6 @@ var rules = []Rule{
 	{LintFloatCount, CategoryLint, Warning, "a float64 that looks like a count"},
 	{LintKeyEventID, CategoryLint, Warning,
 		"a key that is unique to each event, and so orders nothing"},
-	{LintKeyScope, CategoryLint, Warning, "a key that two tenants may both use"},
 	{LintSubject, CategoryLint, Warning, "an event or job with personal data but no subject"},
 	{LintDefinitionField, CategoryLint, Warning,
 		"a field of a plain Protobuf event that its definition lacks"},
@@ -477,11 +475,12 @@ var rules = []Rule{
 
 	{ServiceSame, CategoryTopology, Error, "the service name must not change"},
 	{TopicSame, CategoryTopology, Error, "an event's topic must not change, even between versions"},
-	{KeySame, CategoryTopology, Error, "an event's key must not change, even between versions"},
+	{KeySame, CategoryTopology, Error,
+		"an event's key must not change, even between versions, or stop being shared"},
 	{OrderingSame, CategoryTopology, Warning, "an event's ordering should not change"},
 	{EventSameID, CategoryTopology, Error, "a derived id must keep the same event name and fields"},
 	{ScopeSame, CategoryTopology, Error,
-		"the scope of derived ids and unique jobs must not change"},
+		"the scope of derived ids, unique jobs and ordering keys must not change"},
 	{WireSame, CategoryTopology, Error,
 		"an event's wire type, envelope and external places must not change"},
 	{SchemaRegisterFirst, CategoryTopology, Warning,
@@ -501,7 +500,7 @@ var rules = []Rule{
 		"a consumer must keep accepting the same events and sources"},
 	{LiftSame, CategoryTopology, Warning, "the conversion of an older version should not change"},
 	{JobSameQueue, CategoryTopology, Error, "a job version must stay in its queue"},
-	{JobSameKey, CategoryTopology, Error, "a job's key must not change"},
+	{JobSameKey, CategoryTopology, Error, "a job's key must not change, or stop being shared"},
 	{JobSameUnique, CategoryTopology, Error, "a unique job must keep its fields and period"},
 	{EndpointNoDelete, CategoryTopology, Error,
 		"an endpoint must not be renamed, and must be deprecated before it is removed"},

@@ -183,6 +183,11 @@ func facts(c *catalogue.Catalogue, e *catalogue.Event) [][2]string {
 	if !e.External {
 		all = append(all, [2]string{"Ordering", e.Ordering})
 	}
+	if e.SharedKey {
+		all = append(all, [2]string{"Key belongs to", "all tenants"})
+	} else if c.HasTenantKey(e) {
+		all = append(all, [2]string{"Key belongs to", "the tenant in the header " + c.Scope})
+	}
 	for _, name := range slices.Sorted(maps.Keys(e.Headers)) {
 		all = append(all, [2]string{"Header", name + ": " + e.Headers[name]})
 	}

@@ -159,7 +159,9 @@ func (g *generator) configure(c *catalogue.Consumer) jen.Code {
 	add(c.Unknown != "", "Unknown", policy(c.Unknown))
 	propagated := g.catalogue.Propagate
 	add(len(propagated) > 0, "Propagate", func() jen.Code { return texts(propagated) })
-	add(g.catalogue.Scope != "" && c.Set > 0, "Scope", g.scope)
+	tenantKeys := g.tenantKeys(c)
+	add(g.catalogue.Scope != "" && (c.Set > 0 || len(tenantKeys) > 0), "Scope", g.scope)
+	add(len(tenantKeys) > 0, "TenantKeys", func() jen.Code { return texts(tenantKeys) })
 	imported := importedNames(c)
 	add(imported != nil, "Imported", func() jen.Code { return imported })
 	add(len(c.Sources) > 0, "Sources", func() jen.Code { return texts(c.Sources) })
@@ -179,6 +181,29 @@ func (g *generator) configure(c *catalogue.Consumer) jen.Code {
 			pair("Formats", jen.Index().Add(inbox("Format")).Add(valueLines(all...))))
 	}
 	return jen.Dot("Configure").Call(inbox("Config").Add(valueLines(fields...)))
+}
+
+// tenantKeys returns the sorted names, without versions, of the events that c receives and whose
+// keys belong to a tenant. Former names count, because messages may still carry them. If tenants
+// share the key of any event of a name, the name is left out, which keeps the stricter order.
+func (g *generator) tenantKeys(c *catalogue.Consumer) []string {
+	var ofTenants, shared []string
+	for _, e := range c.Received() {
+		names := []string{e.Name}
+		for _, former := range e.PreviousNames {
+			name, _, _ := strings.Cut(former.Name, "@")
+			names = append(names, name)
+		}
+		if g.catalogue.HasTenantKey(e) {
+			ofTenants = append(ofTenants, names...)
+		} else if len(e.Key) > 0 || e.External {
+			shared = append(shared, names...)
+		}
+	}
+
+	slices.Sort(ofTenants)
+	return slices.DeleteFunc(slices.Compact(ofTenants),
+		func(name string) bool { return slices.Contains(shared, name) })
 }
 
 // instant makes:

@@ -162,8 +162,12 @@ func (g *generator) eventType(e *catalogue.Event) jen.Code {
 	if names := g.catalogue.Propagate; len(names) > 0 && isEnqueued(e) {
 		lines = append(lines, pair("Propagate", jen.Lit(strings.Join(names, " "))))
 	}
-	if g.catalogue.Scope != "" && len(e.ID) > 0 {
+	isOrdered := isEnqueued(e) && e.Ordering != catalogue.OrderingNone
+	if g.catalogue.Scope != "" && (isOrdered || len(e.ID) > 0) {
 		lines = append(lines, pair("Scope", g.scope()))
+		if e.SharedKey {
+			lines = append(lines, pair("SharedKey", jen.True()))
+		}
 	}
 	literal := outbox("EventType").Values(all)
 	if len(lines) > 1 {

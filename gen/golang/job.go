@@ -85,7 +85,8 @@ func (g *generator) jobType(j *catalogue.Job) jen.Code {
 	add(j.Subject != nil, "HasSubject", jen.True())
 	add(true, "Emits", emitsList(j.Emits, j.Enqueues))
 	add(len(g.catalogue.Propagate) > 0, "Propagate", texts(g.catalogue.Propagate))
-	add(g.catalogue.Scope != "" && j.Unique != nil, "Scope", g.scope())
+	add(g.catalogue.Scope != "" && (j.Unique != nil || len(j.Key) > 0), "Scope", g.scope())
+	add(j.SharedKey, "SharedKey", jen.True())
 	if h := j.OnDead; h != nil {
 		add(true, "OnDead", jen.True())
 		add(true, "DeadEmits", emitsList(h.Emits, h.Enqueues))

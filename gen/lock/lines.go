@@ -179,6 +179,9 @@ func (l *Lock) Encode() ([]byte, error) {
 	if l.Model.FirstTenant != "" {
 		e.member("model.first_tenant", l.Model.FirstTenant)
 	}
+	if l.Model.TenantKeys {
+		e.member("model.tenant_keys", true)
+	}
 	e.entries("model.types", l.Model.Types)
 	events, schemas := shareSchemas(l.Model.Events, l.schemaNames)
 	e.entries("model.events", events)

@@ -28,6 +28,9 @@ type Model struct {
 	// Scope is the header that names the tenant. It is empty for "scope: none".
 	Scope       string `json:"scope,omitempty"`
 	FirstTenant string `json:"first_tenant,omitempty"`
+	// TenantKeys reports that ordering keys belong to their tenants, unless they are shared. It is
+	// set with Scope, except in the locks of release 0.9. See SharedAllKeys.
+	TenantKeys bool `json:"tenant_keys,omitempty"`
 
 	// Exceptions are the entries of breaking.allow, as catalogue.Exception.String returns them.
 	Exceptions []string `json:"-"`
@@ -38,6 +41,10 @@ type Model struct {
 	// Only a model that comes from a lock has it.
 	Announces bool `json:"-"`
 }
+
+// SharedAllKeys reports whether the model has a scope, but comes from a release in which tenants
+// shared every ordering key.
+func (m Model) SharedAllKeys() bool { return m.Scope != "" && !m.TenantKeys }
 
 // Go is the package of the generated code.
 type Go struct {
@@ -97,6 +104,7 @@ type Event struct {
 	Topic      string           `json:"topic"`
 	Key        string           `json:"key,omitempty"`      // a dotted path
 	Ordering   string           `json:"ordering,omitempty"` // see normaliseOrdering
+	SharedKey  bool             `json:"shared_key,omitempty"`
 	Retry      *Retry           `json:"retry,omitempty"`
 	MaxBytes   int              `json:"max_bytes,omitempty"`
 	Deprecated string           `json:"deprecated,omitempty"`
@@ -214,7 +222,7 @@ func Normalise(c *catalogue.Catalogue) Model {
 		Events:    map[string]Event{},
 		Consumers: map[string]Consumer{},
 		Propagate: slices.Sorted(slices.Values(c.Propagate)),
-		Scope:     c.Scope, FirstTenant: c.FirstTenant,
+		Scope:     c.Scope, FirstTenant: c.FirstTenant, TenantKeys: c.Scope != "",
 	}
 	for name, t := range c.Go.Types {
 		if m.Go.Types == nil {
@@ -241,6 +249,7 @@ func Normalise(c *catalogue.Catalogue) Model {
 			Fields: normaliseFields(e.Fields), Headers: e.Headers, Stability: e.Stability,
 			Reserved:      slices.Sorted(slices.Values(e.Reserved)),
 			PreviousNames: formerNames(e.PreviousNames), Reconcile: normaliseReconcile(e.Reconcile),
+			SharedKey: e.SharedKey,
 		}
 		if e.Payload != nil {
 			event.Payload = e.Payload.Name

@@ -31,6 +31,7 @@ type Job struct {
 	Timeout     string           `json:"timeout,omitempty"`
 	Retry       *Retry           `json:"retry,omitempty"`
 	Key         string           `json:"key,omitempty"`
+	SharedKey   bool             `json:"shared_key,omitempty"`
 	OnFailure   string           `json:"on_failure,omitempty"`
 	UniqueBy    []string         `json:"unique_by,omitempty"`
 	UniqueWhile string           `json:"unique_while,omitempty"` // "" if the job is not unique
@@ -102,7 +103,7 @@ func normaliseJob(j *catalogue.Job) Job {
 	out := Job{
 		GoName: j.GoName, Queue: j.Queue.Name, Args: normaliseFields(j.Args),
 		Result: normaliseFields(j.Result), Transaction: j.Transaction, Timeout: span(j.Timeout),
-		Isolation: j.Isolation, OnFailure: j.OnFailure,
+		Isolation: j.Isolation, OnFailure: j.OnFailure, SharedKey: j.SharedKey,
 		Retry: normaliseRetry(j.Retry), Key: keyPath(j.Key), Priority: j.Priority,
 		Retention: span(j.Retention), Emits: emitted(j.Emits, j.Enqueues), Deprecated: j.Deprecated,
 	}

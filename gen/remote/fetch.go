@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
@@ -53,7 +54,18 @@ func read(root fs.FS, l catalogue.Location) (*catalogue.Text, error) {
 	if err != nil {
 		return nil, output.Reason(err)
 	}
-	return catalogue.Read(l.String(), data, dir), nil
+
+	text := catalogue.Read(l.String(), data, dir)
+	text.SharedAllKeys = sharedAllKeys(dir)
+	return text, nil
+}
+
+// sharedAllKeys returns lock.Model.SharedAllKeys of the lock in a catalogue's directory. An import
+// does not need the lock, so one that is missing or unreadable is no error.
+func sharedAllKeys(dir fs.FS) bool {
+	data, _ := fs.ReadFile(dir, lock.Name)
+	l, err := lock.Parse(data)
+	return err == nil && l.Model.SharedAllKeys()
 }
 
 // moduleDir returns the directory of a module's version in the cache of the go command, which
