@@ -13,8 +13,8 @@ events:
     doc: An invoice was issued.
     topic: invoices
     id: [number]
-    key: tenant_number
-    payload: {number: int64, tenant_number: string}
+    key: number
+    payload: {number: int64}
 
 consumers:
   ledger:

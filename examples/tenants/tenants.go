@@ -57,9 +57,7 @@ func (billing) InvoiceCreate(
 		return response, fmt.Errorf("insert the invoice: %w", err)
 	}
 
-	key := fmt.Sprintf("%s/%d", outbox.HeaderFromContext(ctx, "tenant"), r.Number)
-	issued := events.InvoiceIssuedV1{Number: r.Number, TenantNumber: key}
-	_, err = tx.EnqueueInvoiceIssuedV1(ctx, issued)
+	_, err = tx.EnqueueInvoiceIssuedV1(ctx, events.InvoiceIssuedV1{Number: r.Number})
 	return response, err
 }
 

@@ -83,7 +83,7 @@ func TestLedgerPlansAReminderForItsTenant(t *testing.T) {
 	check(t, err)
 	defer func() { _ = tx.Rollback(context.Background()) }()
 
-	issued := events.InvoiceIssuedV1{Number: 1, TenantNumber: "south/1"}
+	issued := events.InvoiceIssuedV1{Number: 1}
 	m := outboxtest.Message(t, issued, outbox.WithHeader("tenant", "south"))
 	ctx := outboxtest.ContextOf(outboxtest.InTx(t, store, tx), m)
 	check(t, billing{}.HandleInvoiceIssuedV1(ctx, events.LedgerTx{Tx: tx, Message: m}, issued))
