@@ -39,7 +39,7 @@ func Overlap(a, b string) bool { return a == b || a == "" || b == "" }
 const maxTenantBytes = 255
 
 // Tenant returns Key.Tenant for work whose keys belong to the tenant in the named header. The name
-// is empty if they belong to all tenants. A value that no column could hold is replaced by its hash.
+// is empty if they belong to all tenants. A value that no column could hold becomes its hash.
 func Tenant(header string, headers map[string]string) string {
 	if header == "" {
 		return ""

@@ -12,24 +12,23 @@ import (
 
 // InvoiceIssuedV1 is the payload of invoice.issued@1.
 //
-// An invoice was issued. Events with the same TenantNumber are published in order.
+// An invoice was issued. Events with the same Number are published in order.
 type InvoiceIssuedV1 struct {
-	Number       int64  `json:"number"`
-	TenantNumber string `json:"tenant_number"` // ordering key
+	Number int64 `json:"number"` // ordering key
 }
 
 // EventType implements outbox.Event.
 func (InvoiceIssuedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "invoice.issued", Version: 1, Topic: "invoices", Ordering: outbox.OrderingStrict,
-		KeyField:  "tenant_number",
+		KeyField:  "number",
 		Propagate: "request-id tenant",
 		Scope:     outbox.Scope{Header: "tenant", FirstTenant: "north"},
 	}
 }
 
 // EventKey implements outbox.Event.
-func (e InvoiceIssuedV1) EventKey() string { return e.TenantNumber }
+func (e InvoiceIssuedV1) EventKey() string { return strconv.FormatInt(e.Number, 10) }
 
 func (InvoiceIssuedV1) event() {}
 
@@ -59,6 +58,5 @@ func (s *Store) QueueInvoiceIssuedV1(
 func init() {
 	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[InvoiceIssuedV1](
 		"number",
-		"tenant_number",
 	))
 }

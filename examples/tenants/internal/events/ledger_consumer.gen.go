@@ -27,10 +27,12 @@ func NewLedger(store *Store, c LedgerConsumer) *inbox.Inbox[pgx.Tx] {
 			return c.HandleInvoiceIssuedV1(ctx, LedgerTx{Tx: tx, Message: m}, e)
 		}),
 	}).Configure(inbox.Config{
-		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
-		Emits:     []string{"invoice.remind@1"},
-		Propagate: []string{"request-id", "tenant"},
-		Topics:    []string{"invoices"},
+		Catalogue:  inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:      []string{"invoice.remind@1"},
+		Propagate:  []string{"request-id", "tenant"},
+		Scope:      outbox.Scope{Header: "tenant", FirstTenant: "north"},
+		TenantKeys: []string{"invoice.issued"},
+		Topics:     []string{"invoices"},
 	})
 }
 

@@ -114,6 +114,8 @@ func TestAKeyIsNotReadOnWhileItsTopicIsDown(t *testing.T) {
 	l.AcceptDue(p, []eventstore.Item{item(21, "a", "up")}, nil)
 	l.ended(now, l.begun(now)[0], acknowledge)
 	l.settledAll()
+	r := l.Resumable()
+	l.AcceptResumed(r, []eventstore.Item{item(22, "a", "t")}, nil, now)
 	if r := l.Resumable(); len(r.Keys) != 0 || !l.shards[0].lanes["a"][0].awaitsTopic() {
 		t.Errorf("got %+v to read although the topic cannot be reached", r.Keys)
 	}

@@ -20,8 +20,8 @@ VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
 
 -- name: InsertJob :execrows
 -- Runs in the business transaction. No row means a duplicate.
-INSERT INTO "job" (id, queue, type, version, priority, key, unique_key, unique_while, payload, headers, retention_us, available_at)
-VALUES (@id, @queue, @type, @version, @priority, @key, @unique_key, @unique_while, @payload, @headers, @retention_us,
+INSERT INTO "job" (id, queue, type, version, priority, key, key_tenant, unique_key, unique_while, payload, headers, retention_us, available_at)
+VALUES (@id, @queue, @type, @version, @priority, @key, @key_tenant, @unique_key, @unique_while, @payload, @headers, @retention_us,
         max(CAST(@due_at AS INTEGER), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(@delay_us AS INTEGER)))
 ON CONFLICT DO NOTHING;
 

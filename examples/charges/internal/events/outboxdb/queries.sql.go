@@ -132,9 +132,9 @@ func (q *Queries) InsertEventWithPolicy(ctx context.Context, arg InsertEventWith
 }
 
 const insertJob = `-- name: InsertJob :execrows
-INSERT INTO "job" (id, queue, type, version, priority, key, unique_key, unique_while, payload, headers, retention_us, available_at)
-VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11,
-        max(CAST(?12 AS INTEGER), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?13 AS INTEGER)))
+INSERT INTO "job" (id, queue, type, version, priority, key, key_tenant, unique_key, unique_while, payload, headers, retention_us, available_at)
+VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12,
+        max(CAST(?13 AS INTEGER), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?14 AS INTEGER)))
 ON CONFLICT DO NOTHING
 `
 
@@ -145,6 +145,7 @@ type InsertJobParams struct {
 	Version     int64
 	Priority    int64
 	Key         string
+	KeyTenant   string
 	UniqueKey   []byte
 	UniqueWhile string
 	Payload     []byte
@@ -163,6 +164,7 @@ func (q *Queries) InsertJob(ctx context.Context, arg InsertJobParams) (int64, er
 		arg.Version,
 		arg.Priority,
 		arg.Key,
+		arg.KeyTenant,
 		arg.UniqueKey,
 		arg.UniqueWhile,
 		arg.Payload,

@@ -254,6 +254,12 @@ CREATE INDEX "job_hold_key" ON "job_hold" (queue, key);
 
 INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('jobs', 3, 1);
 
+-- Records the tenant to whom the key of a job belongs, so that jobs of different tenants do not wait
+-- for each other. If the column is empty, the job is ordered with those of all tenants.
+ALTER TABLE "job" ADD COLUMN key_tenant TEXT NOT NULL DEFAULT '';
+
+UPDATE "outbox_schema" SET version = 4 WHERE feature = 'jobs';
+
 -- Creates the table in which endpoints store their responses. A request that repeats an idempotency
 -- key gets the stored response, so it takes effect only once.
 CREATE TABLE "idempotency_key" (

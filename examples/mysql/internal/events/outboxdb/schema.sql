@@ -157,6 +157,13 @@ CREATE TABLE IF NOT EXISTS `outbox_key` (
 
 UPDATE `outbox_schema` SET version = 2 WHERE feature = 'outbox';
 
+-- Lets a transaction lock its keys just before it commits. The column place has the seq of the last
+-- event or job of the key. If that is above the transaction's own, its rows get new seqs. The column
+-- used_at has the time of the last lock, because upkeep must keep a row that was used recently.
+ALTER TABLE `outbox_key` ADD COLUMN place BIGINT NOT NULL DEFAULT 0, ADD COLUMN used_at BIGINT NOT NULL DEFAULT 0;
+
+UPDATE `outbox_schema` SET version = 3 WHERE feature = 'outbox';
+
 -- Creates the inbox. A consumer records each event here, in the transaction of its handler, so a
 -- second delivery of the event has no effect.
 
@@ -239,6 +246,23 @@ CREATE TABLE IF NOT EXISTS `inbox_horizon` (
 ) ENGINE = InnoDB ROW_FORMAT = DYNAMIC;
 
 INSERT IGNORE INTO `outbox_schema` (feature, version, min_compatible) VALUES ('inbox', 3, 1);
+
+-- Records the tenant to whom the key of a stored message belongs. If the column is empty, the
+-- message is ordered with those of all tenants.
+ALTER TABLE `inbox_dead` ADD COLUMN key_tenant VARBINARY(255) NOT NULL DEFAULT '';
+
+-- A key's waiting messages can belong to several tenants or topics, which do not wait for each
+-- other. This table has the next retry of the first message of each.
+CREATE TABLE IF NOT EXISTS `inbox_backoff` (
+    head     BIGINT          NOT NULL PRIMARY KEY, -- the number of the message
+    consumer VARBINARY(1024) NOT NULL,
+    hold     BINARY(16)      NOT NULL, -- the id of its key in `inbox_hold`
+    failures INT             NOT NULL, -- how often it has failed
+    due_at   BIGINT          NOT NULL, -- when to try it again
+    INDEX inbox_backoff_hold (consumer, hold)
+) ENGINE = InnoDB ROW_FORMAT = DYNAMIC;
+
+UPDATE `outbox_schema` SET version = 4 WHERE feature = 'inbox';
 
 -- Keeps published events for the period that relay.retention sets, so that operators can inspect
 -- them and publish them again.

@@ -96,15 +96,15 @@ ON CONFLICT DO NOTHING;
 
 -- name: InsertJob :execrows
 -- Runs in the business transaction. No row means a duplicate.
-INSERT INTO "job" (id, queue, type, version, priority, key, unique_key, unique_while, payload, headers, retention_us, available_at)
-VALUES (@id, @queue, @type, @version, @priority, @key, @unique_key, @unique_while, @payload, @headers, @retention_us,
+INSERT INTO "job" (id, queue, type, version, priority, key, key_tenant, unique_key, unique_while, payload, headers, retention_us, available_at)
+VALUES (@id, @queue, @type, @version, @priority, @key, @key_tenant, @unique_key, @unique_while, @payload, @headers, @retention_us,
         greatest((@due_at::timestamptz), statement_timestamp() + (@delay_us::bigint) * interval '1 microsecond'))
 ON CONFLICT DO NOTHING;
 
 -- name: InsertJobs :exec
-INSERT INTO "job" (id, queue, type, version, priority, key, payload, headers, retention_us, available_at)
+INSERT INTO "job" (id, queue, type, version, priority, key, key_tenant, payload, headers, retention_us, available_at)
 SELECT unnest((@ids::text[])::uuid[]), (@queue::text), (@type::text), (@version::integer), (@priority::integer),
-       unnest(@keys::text[]), unnest(@payloads::bytea[]), unnest(@headers::text[]), (@retention_us::bigint),
+       unnest(@keys::text[]), unnest(@key_tenants::text[]), unnest(@payloads::bytea[]), unnest(@headers::text[]), (@retention_us::bigint),
        greatest((@due_at::timestamptz), statement_timestamp() + (@delay_us::bigint) * interval '1 microsecond');
 
 -- name: InsertKey :execrows

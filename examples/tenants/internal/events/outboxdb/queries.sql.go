@@ -341,9 +341,9 @@ func (q *Queries) InsertEvents(ctx context.Context, arg InsertEventsParams) erro
 }
 
 const insertJob = `-- name: InsertJob :execrows
-INSERT INTO "job" (id, queue, type, version, priority, key, unique_key, unique_while, payload, headers, retention_us, available_at)
-VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11,
-        greatest(($12::timestamptz), statement_timestamp() + ($13::bigint) * interval '1 microsecond'))
+INSERT INTO "job" (id, queue, type, version, priority, key, key_tenant, unique_key, unique_while, payload, headers, retention_us, available_at)
+VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12,
+        greatest(($13::timestamptz), statement_timestamp() + ($14::bigint) * interval '1 microsecond'))
 ON CONFLICT DO NOTHING
 `
 
@@ -354,6 +354,7 @@ type InsertJobParams struct {
 	Version     int32
 	Priority    int32
 	Key         string
+	KeyTenant   string
 	UniqueKey   pgtype.UUID
 	UniqueWhile string
 	Payload     []byte
@@ -372,6 +373,7 @@ func (q *Queries) InsertJob(ctx context.Context, arg InsertJobParams) (int64, er
 		arg.Version,
 		arg.Priority,
 		arg.Key,
+		arg.KeyTenant,
 		arg.UniqueKey,
 		arg.UniqueWhile,
 		arg.Payload,
@@ -387,10 +389,10 @@ func (q *Queries) InsertJob(ctx context.Context, arg InsertJobParams) (int64, er
 }
 
 const insertJobs = `-- name: InsertJobs :exec
-INSERT INTO "job" (id, queue, type, version, priority, key, payload, headers, retention_us, available_at)
+INSERT INTO "job" (id, queue, type, version, priority, key, key_tenant, payload, headers, retention_us, available_at)
 SELECT unnest(($1::text[])::uuid[]), ($2::text), ($3::text), ($4::integer), ($5::integer),
-       unnest($6::text[]), unnest($7::bytea[]), unnest($8::text[]), ($9::bigint),
-       greatest(($10::timestamptz), statement_timestamp() + ($11::bigint) * interval '1 microsecond')
+       unnest($6::text[]), unnest($7::text[]), unnest($8::bytea[]), unnest($9::text[]), ($10::bigint),
+       greatest(($11::timestamptz), statement_timestamp() + ($12::bigint) * interval '1 microsecond')
 `
 
 type InsertJobsParams struct {
@@ -400,6 +402,7 @@ type InsertJobsParams struct {
 	Version     int32
 	Priority    int32
 	Keys        []string
+	KeyTenants  []string
 	Payloads    [][]byte
 	Headers     []string
 	RetentionUs int64
@@ -415,6 +418,7 @@ func (q *Queries) InsertJobs(ctx context.Context, arg InsertJobsParams) error {
 		arg.Version,
 		arg.Priority,
 		arg.Keys,
+		arg.KeyTenants,
 		arg.Payloads,
 		arg.Headers,
 		arg.RetentionUs,

@@ -33,7 +33,7 @@ var catalogue = sqlitestore.NewCatalogue(store.Settings{
 		Migrations: "db/migrations",
 		Versions: []store.Version{
 			{Feature: "outbox", Version: 4},
-			{Feature: "jobs", Version: 3},
+			{Feature: "jobs", Version: 4},
 			{Feature: "idempotency", Version: 1},
 		},
 		Indexes: []string{

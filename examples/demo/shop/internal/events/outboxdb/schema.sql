@@ -264,6 +264,24 @@ ALTER TABLE "inbox" ADD COLUMN discarded INTEGER NOT NULL DEFAULT 0;
 
 UPDATE "outbox_schema" SET version = 4 WHERE feature = 'inbox';
 
+-- Records the tenant to whom the key of a stored message belongs. If the column is empty, the
+-- message is ordered with those of all tenants.
+ALTER TABLE "inbox_dead" ADD COLUMN key_tenant TEXT NOT NULL DEFAULT '';
+
+-- A key's waiting messages can belong to several tenants or topics, which do not wait for each
+-- other. This table has the next retry of the first message of each.
+CREATE TABLE "inbox_backoff" (
+    head     INTEGER NOT NULL PRIMARY KEY, -- the number of the message
+    consumer TEXT    NOT NULL,
+    hold     BLOB    NOT NULL, -- the id of its key in "inbox_hold"
+    failures INTEGER NOT NULL, -- how often it has failed
+    due_at   INTEGER NOT NULL  -- when to try it again
+) STRICT;
+
+CREATE INDEX "inbox_backoff_hold" ON "inbox_backoff" (consumer, hold);
+
+UPDATE "outbox_schema" SET version = 5 WHERE feature = 'inbox';
+
 -- Keeps published events for the period that relay.retention sets, so that operators can inspect
 -- them and publish them again.
 

@@ -31,8 +31,8 @@ var catalogue = mysqlstore.NewCatalogue(store.Settings{
 	Tables: store.Tables{
 		Migrations: "db/migrations",
 		Versions: []store.Version{
-			{Feature: "outbox", Version: 2},
-			{Feature: "inbox", Version: 3},
+			{Feature: "outbox", Version: 3},
+			{Feature: "inbox", Version: 4},
 			{Feature: "retention", Version: 1},
 			{Feature: "idempotency", Version: 1},
 		},
@@ -43,7 +43,8 @@ var catalogue = mysqlstore.NewCatalogue(store.Settings{
 			`inbox_attempt.inbox_attempt_failed`, `inbox_dead.inbox_dead_number`,
 			`inbox_dead.inbox_dead_consumer`, `inbox_dead.inbox_dead_key`,
 			`inbox_dead.inbox_dead_waiting`, `inbox_hold.inbox_hold_due`,
-			`outbox_sent.outbox_sent_time`, `idempotency_key.idempotency_expiry`,
+			`inbox_backoff.inbox_backoff_hold`, `outbox_sent.outbox_sent_time`,
+			`idempotency_key.idempotency_expiry`,
 		},
 	},
 }, queries)

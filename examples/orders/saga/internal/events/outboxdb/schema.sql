@@ -511,6 +511,12 @@ CREATE INDEX "job_hold_key" ON "job_hold" (queue, key);
 
 INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('jobs', 3, 1);
 
+-- Records the tenant to whom the key of a job belongs, so that jobs of different tenants do not wait
+-- for each other. If the column is empty, the job is ordered with those of all tenants.
+ALTER TABLE "job" ADD COLUMN key_tenant text NOT NULL DEFAULT '';
+
+UPDATE "outbox_schema" SET version = 4 WHERE feature = 'jobs';
+
 -- Creates the list of stores, for a service that uses several databases or schemas. The table stays
 -- empty in a service with one store.
 

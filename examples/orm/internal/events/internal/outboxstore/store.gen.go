@@ -29,13 +29,13 @@ var catalogue = pgstore.NewCatalogue(store.Settings{
 		Migrations: "",
 		Versions: []store.Version{
 			{Feature: "outbox", Version: 6},
-			{Feature: "inbox", Version: 4},
+			{Feature: "inbox", Version: 5},
 		},
 		Names: []string{
-			`"inbox"`, `"inbox_attempt"`, `"inbox_dead"`, `"inbox_hold"`, `"inbox_horizon"`,
-			`"outbox"`, `"outbox_action"`, `"outbox_dead"`, `"outbox_delayed"`, `"outbox_meta"`,
-			`"outbox_relay"`, `"outbox_schema"`, `"outbox_shard"`, `"outbox_status"`,
-			`"outbox_store_list"`,
+			`"inbox"`, `"inbox_attempt"`, `"inbox_backoff"`, `"inbox_dead"`, `"inbox_hold"`,
+			`"inbox_horizon"`, `"outbox"`, `"outbox_action"`, `"outbox_dead"`, `"outbox_delayed"`,
+			`"outbox_meta"`, `"outbox_relay"`, `"outbox_schema"`, `"outbox_shard"`,
+			`"outbox_status"`, `"outbox_store_list"`,
 		},
 		Functions: []string{
 			`"outbox_check_row"`, `"outbox_place"`, `"outbox_readable"`, `"outbox_text"`,
@@ -45,7 +45,7 @@ var catalogue = pgstore.NewCatalogue(store.Settings{
 			`"outbox_dead_order"`, `"outbox_dead_type_order"`, `"outbox_dead_key_order"`,
 			`"outbox_action_began"`, `"inbox_attempt_failed"`, `"inbox_dead_number"`,
 			`"inbox_dead_consumer"`, `"inbox_dead_key"`, `"inbox_dead_event"`,
-			`"inbox_dead_waiting"`, `"inbox_hold_due"`,
+			`"inbox_dead_waiting"`, `"inbox_hold_due"`, `"inbox_backoff_hold"`,
 		},
 	},
 }, queries)

@@ -34,16 +34,17 @@ var catalogue = sqlitestore.NewCatalogue(store.Settings{
 		Migrations: "db/migrations",
 		Versions: []store.Version{
 			{Feature: "outbox", Version: 4},
-			{Feature: "inbox", Version: 4},
-			{Feature: "jobs", Version: 3},
+			{Feature: "inbox", Version: 5},
+			{Feature: "jobs", Version: 4},
 			{Feature: "idempotency", Version: 1},
 		},
 		Indexes: []string{
 			`outbox_retry`, `outbox_causation`, `outbox_delayed_due`, `outbox_dead_order`,
 			`outbox_dead_type_order`, `outbox_dead_key_order`, `outbox_action_began`,
 			`inbox_attempt_failed`, `inbox_dead_consumer`, `inbox_dead_key`, `inbox_dead_event`,
-			`inbox_dead_waiting`, `inbox_hold_due`, `job_due`, `job_key`, `job_id`, `job_unique`,
-			`job_tracked_value`, `job_tracked_age`, `job_hold_key`, `idempotency_expiry`,
+			`inbox_dead_waiting`, `inbox_hold_due`, `inbox_backoff_hold`, `job_due`, `job_key`,
+			`job_id`, `job_unique`, `job_tracked_value`, `job_tracked_age`, `job_hold_key`,
+			`idempotency_expiry`,
 		},
 	},
 }, queries)

@@ -697,6 +697,25 @@ ALTER TABLE "inbox" ADD COLUMN discarded boolean NOT NULL DEFAULT false;
 
 UPDATE "outbox_schema" SET version = 4 WHERE feature = 'inbox';
 `},
+	{Feature: "inbox", Version: 5, SQL: `
+-- Records the tenant to whom the key of a stored message belongs. If the column is empty, the
+-- message is ordered with those of all tenants.
+ALTER TABLE "inbox_dead" ADD COLUMN key_tenant text NOT NULL DEFAULT '';
+
+-- A key's waiting messages can belong to several tenants or topics, which do not wait for each
+-- other. This table has the next retry of the first message of each.
+CREATE TABLE "inbox_backoff" (
+    head     bigint      NOT NULL PRIMARY KEY, -- the number of the message
+    consumer text        NOT NULL,
+    hold     uuid        NOT NULL, -- the id of its key in "inbox_hold"
+    failures integer     NOT NULL, -- how often it has failed
+    due_at   timestamptz NOT NULL  -- when to try it again
+);
+
+CREATE INDEX "inbox_backoff_hold" ON "inbox_backoff" (consumer, hold);
+
+UPDATE "outbox_schema" SET version = 5 WHERE feature = 'inbox';
+`},
 	{Feature: "jobs", Version: 1, SQL: `
 -- Creates the tables for background jobs. Your service enqueues a job in the same transaction as
 -- its own data, and a job runner starts it once that transaction has committed.
@@ -905,6 +924,13 @@ END
 $owner$;
 
 UPDATE "outbox_schema" SET version = 3 WHERE feature = 'jobs';
+`},
+	{Feature: "jobs", Version: 4, SQL: `
+-- Records the tenant to whom the key of a job belongs, so that jobs of different tenants do not wait
+-- for each other. If the column is empty, the job is ordered with those of all tenants.
+ALTER TABLE "job" ADD COLUMN key_tenant text NOT NULL DEFAULT '';
+
+UPDATE "outbox_schema" SET version = 4 WHERE feature = 'jobs';
 `},
 	{Feature: "idempotency", Version: 1, SQL: `
 -- Creates the table in which endpoints store their responses. A request that repeats an idempotency

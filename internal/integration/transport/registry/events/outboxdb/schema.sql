@@ -439,6 +439,24 @@ CREATE TABLE "inbox_horizon" (
 
 INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('inbox', 4, 1);
 
+-- Records the tenant to whom the key of a stored message belongs. If the column is empty, the
+-- message is ordered with those of all tenants.
+ALTER TABLE "inbox_dead" ADD COLUMN key_tenant text NOT NULL DEFAULT '';
+
+-- A key's waiting messages can belong to several tenants or topics, which do not wait for each
+-- other. This table has the next retry of the first message of each.
+CREATE TABLE "inbox_backoff" (
+    head     bigint      NOT NULL PRIMARY KEY, -- the number of the message
+    consumer text        NOT NULL,
+    hold     uuid        NOT NULL, -- the id of its key in "inbox_hold"
+    failures integer     NOT NULL, -- how often it has failed
+    due_at   timestamptz NOT NULL  -- when to try it again
+);
+
+CREATE INDEX "inbox_backoff_hold" ON "inbox_backoff" (consumer, hold);
+
+UPDATE "outbox_schema" SET version = 5 WHERE feature = 'inbox';
+
 -- Creates the list of stores, for a service that uses several databases or schemas. The table stays
 -- empty in a service with one store.
 

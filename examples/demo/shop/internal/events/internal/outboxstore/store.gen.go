@@ -32,7 +32,7 @@ var catalogue = sqlitestore.NewCatalogue(store.Settings{
 		Migrations: "db/migrations",
 		Versions: []store.Version{
 			{Feature: "outbox", Version: 4},
-			{Feature: "inbox", Version: 4},
+			{Feature: "inbox", Version: 5},
 			{Feature: "retention", Version: 2},
 			{Feature: "idempotency", Version: 1},
 		},
@@ -40,7 +40,7 @@ var catalogue = sqlitestore.NewCatalogue(store.Settings{
 			`outbox_retry`, `outbox_causation`, `outbox_delayed_due`, `outbox_dead_order`,
 			`outbox_dead_type_order`, `outbox_dead_key_order`, `outbox_action_began`,
 			`inbox_attempt_failed`, `inbox_dead_consumer`, `inbox_dead_key`, `inbox_dead_event`,
-			`inbox_dead_waiting`, `inbox_hold_due`, `idempotency_expiry`,
+			`inbox_dead_waiting`, `inbox_hold_due`, `inbox_backoff_hold`, `idempotency_expiry`,
 		},
 	},
 }, queries)

@@ -31,7 +31,7 @@ var catalogue = pgstore.NewCatalogue(store.Settings{
 		Migrations: "migrations",
 		Versions: []store.Version{
 			{Feature: "outbox", Version: 6},
-			{Feature: "jobs", Version: 3},
+			{Feature: "jobs", Version: 4},
 		},
 		Names: []string{
 			`"job"`, `"job_control"`, `"job_hold"`, `"job_tracked"`, `"outbox"`,

@@ -12,7 +12,7 @@ INSERT INTO "inbox" (consumer, event_id)
 SELECT CAST(?1 AS TEXT), CAST(?2 AS BLOB)
 WHERE EXISTS (SELECT 1 FROM "outbox_meta" m WHERE m.service = CAST(?3 AS TEXT))
   AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'outbox' AND 4 BETWEEN v.min_compatible AND v.version)
-  AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'inbox' AND 4 BETWEEN v.min_compatible AND v.version)
+  AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'inbox' AND 5 BETWEEN v.min_compatible AND v.version)
 ON CONFLICT DO NOTHING
 `
 
@@ -36,7 +36,7 @@ INSERT INTO "inbox" (consumer, event_id)
 SELECT CAST(?1 AS TEXT), CAST(?2 AS BLOB)
 WHERE EXISTS (SELECT 1 FROM "outbox_meta" m WHERE m.service = CAST(?3 AS TEXT))
   AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'outbox' AND 4 BETWEEN v.min_compatible AND v.version)
-  AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'inbox' AND 4 BETWEEN v.min_compatible AND v.version)
+  AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'inbox' AND 5 BETWEEN v.min_compatible AND v.version)
   AND NOT EXISTS (SELECT 1 FROM "inbox_hold" h WHERE h.consumer = CAST(?1 AS TEXT) AND h.id = CAST(?4 AS BLOB))
 ON CONFLICT DO NOTHING
 `
@@ -187,9 +187,9 @@ func (q *Queries) InsertEventWithPolicy(ctx context.Context, arg InsertEventWith
 }
 
 const insertJob = `-- name: InsertJob :execrows
-INSERT INTO "job" (id, queue, type, version, priority, key, unique_key, unique_while, payload, headers, retention_us, available_at)
-VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11,
-        max(CAST(?12 AS INTEGER), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?13 AS INTEGER)))
+INSERT INTO "job" (id, queue, type, version, priority, key, key_tenant, unique_key, unique_while, payload, headers, retention_us, available_at)
+VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12,
+        max(CAST(?13 AS INTEGER), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?14 AS INTEGER)))
 ON CONFLICT DO NOTHING
 `
 
@@ -200,6 +200,7 @@ type InsertJobParams struct {
 	Version     int64
 	Priority    int64
 	Key         string
+	KeyTenant   string
 	UniqueKey   []byte
 	UniqueWhile string
 	Payload     []byte
@@ -218,6 +219,7 @@ func (q *Queries) InsertJob(ctx context.Context, arg InsertJobParams) (int64, er
 		arg.Version,
 		arg.Priority,
 		arg.Key,
+		arg.KeyTenant,
 		arg.UniqueKey,
 		arg.UniqueWhile,
 		arg.Payload,

@@ -30,14 +30,14 @@ var catalogue = pgstore.NewCatalogue(store.Settings{
 		Migrations: "migrations",
 		Versions: []store.Version{
 			{Feature: "outbox", Version: 6},
-			{Feature: "inbox", Version: 4},
+			{Feature: "inbox", Version: 5},
 			{Feature: "retention", Version: 3},
 		},
 		Names: []string{
-			`"inbox"`, `"inbox_attempt"`, `"inbox_dead"`, `"inbox_hold"`, `"inbox_horizon"`,
-			`"outbox"`, `"outbox_action"`, `"outbox_dead"`, `"outbox_delayed"`, `"outbox_meta"`,
-			`"outbox_relay"`, `"outbox_schema"`, `"outbox_sent"`, `"outbox_sent_default"`,
-			`"outbox_shard"`, `"outbox_status"`, `"outbox_store_list"`,
+			`"inbox"`, `"inbox_attempt"`, `"inbox_backoff"`, `"inbox_dead"`, `"inbox_hold"`,
+			`"inbox_horizon"`, `"outbox"`, `"outbox_action"`, `"outbox_dead"`, `"outbox_delayed"`,
+			`"outbox_meta"`, `"outbox_relay"`, `"outbox_schema"`, `"outbox_sent"`,
+			`"outbox_sent_default"`, `"outbox_shard"`, `"outbox_status"`, `"outbox_store_list"`,
 		},
 		Functions: []string{
 			`"outbox_check_row"`, `"outbox_maintain"`, `"outbox_place"`, `"outbox_readable"`,
@@ -48,8 +48,8 @@ var catalogue = pgstore.NewCatalogue(store.Settings{
 			`"outbox_dead_order"`, `"outbox_dead_type_order"`, `"outbox_dead_key_order"`,
 			`"outbox_action_began"`, `"inbox_attempt_failed"`, `"inbox_dead_number"`,
 			`"inbox_dead_consumer"`, `"inbox_dead_key"`, `"inbox_dead_event"`,
-			`"inbox_dead_waiting"`, `"inbox_hold_due"`, `"outbox_sent_default_sent"`,
-			`"outbox_sent_order"`,
+			`"inbox_dead_waiting"`, `"inbox_hold_due"`, `"inbox_backoff_hold"`,
+			`"outbox_sent_default_sent"`, `"outbox_sent_order"`,
 		},
 	},
 }, queries)
