@@ -26,6 +26,13 @@ func TestWaitingInbox[Tx any](t *testing.T, open func(t *testing.T) InboxHarness
 	runInboxTests(t, open, map[string]func(*consuming[Tx]){
 		"a held key resumes in order on another replica": (*consuming[Tx]).testHeldKey,
 		"a hold covers the topics that are ordered":      (*consuming[Tx]).testHoldScope,
+		"a tenant passes another's waiting messages":     (*consuming[Tx]).testTenantsOfAHold,
+		"a message without a tenant waits for all":       (*consuming[Tx]).testMessagesWithoutATenant,
+		"an earlier release sees a tenant's hold":        (*consuming[Tx]).testEarlierReleaseBesideTenants,
+		"operators free the key of one tenant":           (*consuming[Tx]).testOperatorsFreeOneTenant,
+		"each tenant has its own backoff":                (*consuming[Tx]).testBackoffOfEachTenant,
+		"the topics of one queue pass each other":        (*consuming[Tx]).testTopicsOfOneQueue,
+		"a failed replay holds back no other tenant":     (*consuming[Tx]).testReplaysOfTenants,
 		"a rollback drops no waiting message":            (*consuming[Tx]).testRolledBackHandler,
 		"operators free held keys":                       (*consuming[Tx]).testFreeingKeys,
 		"a blocked key resumes after a replay":           (*consuming[Tx]).testBlockedHold,

@@ -90,7 +90,7 @@ func (l *ledger) writeAtRandom(r *rand.Rand, account, value int) {
 	switch r.IntN(6) {
 	case 0:
 		steps = append(steps, func(tx) error { return errRefused })
-	case 1: // an enqueue that is undone, and so releases its lock on MySQL
+	case 1: // an enqueue that is undone, and so releases any lock that it has taken
 		undone := func(t tx) error { return l.announce(t, account, -value) }
 		steps = slices.Insert(steps, 0,
 			sends("SAVEPOINT undone"), undone, sends("ROLLBACK TO SAVEPOINT undone"))
@@ -112,8 +112,8 @@ func (l *ledger) writeAtRandom(r *rand.Rand, account, value int) {
 		return
 	}
 
-	// On MySQL, writers that take the key and the row in different orders can deadlock.
-	isDeadlock := l.family == "mysql" && strings.Contains(err.Error(), "Error 1213")
+	// A writer on an unwatched pool locks the key at its enqueue, and so can deadlock with any other.
+	isDeadlock := l.driver == "mysql" && strings.Contains(err.Error(), "Error 1213")
 	if !isDeadlock {
 		l.want("the transaction's error", err, errRefused)
 	}
