@@ -30,8 +30,8 @@ func inBeginTx(w *world, f func(*sql.Tx)) error {
 	return tx.Commit()
 }
 
-// watching returns the same database through a watched pool.
-func (w *world) watching(options ...string) *world {
+// throughWatch returns the same database through a watched pool.
+func (w *world) throughWatch(options ...string) *world {
 	pool := watchedpool.Open(w.T, w.database.With(options...))
 	return &world{T: w.T, database: w.database, pool: pool, store: events.NewStore(pool)}
 }
@@ -75,7 +75,7 @@ func forEachSeenWay(t *testing.T, test func(w, unseen *world, transact seen)) {
 			unseen := newWorld(t).with(gaps, "innodb_lock_wait_timeout=1")
 			w := unseen
 			if way.isWatched {
-				w = w.watching(gaps, "innodb_lock_wait_timeout=1")
+				w = w.throughWatch(gaps, "innodb_lock_wait_timeout=1")
 			}
 			test(w, unseen, way.transact)
 		})
@@ -170,7 +170,7 @@ func TestAnUnseenWriterLocksOnlyItsOwnTopic(t *testing.T) {
 func TestAStatementThatCommitsPlacesTheEventsOnAWatchedPool(t *testing.T) {
 	t.Parallel()
 	for _, statement := range []string{"COMMIT", "/* c */ truncate table effects", "DROP TABLE effects"} {
-		w := newWorld(t).watching()
+		w := newWorld(t).throughWatch()
 		w.exec("CREATE TABLE effects (n int)")
 		tx := w.begin(thing("a", 2))
 		w.execIn(tx, "CREATE TEMPORARY TABLE scratch (n int)") // takes no lock

@@ -1,3 +1,5 @@
+//go:build servers
+
 package handlers_test
 
 import (
@@ -93,7 +95,7 @@ func (s *steps) wantRun(want string) {
 }
 
 func (s *steps) discard(dead jobs.Ref) {
-	_, err := jobs.NewOperator(s.jobs).Discard(s.Context(), dead.ID)
+	_, err := jobs.OperatorOf(s.jobs).Discard(s.Context(), dead.ID)
 	must(s.T, err)
 }
 

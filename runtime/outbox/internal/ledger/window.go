@@ -76,7 +76,7 @@ func (s *shard) cover(
 	if !s.busy {
 		covered = max(covered, s.top, p.issued)
 	}
-	s.covered = max(s.covered, covered)
+	s.covered = max(s.covered, min(covered, s.top))
 	s.readFrom = max(s.readFrom, min(p.watermark, covered))
 	if covered >= s.lastCandidate || !s.busy {
 		s.candidates = 0 // all of them have been read
