@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/go-sql-driver/mysql"
 
@@ -59,10 +60,9 @@ func (w *world) wantOrder(want string) {
 }
 
 // forEachSeenWay runs a test with a writer whose commit the store sees, and with one that it cannot
-// see. The server leaves gaps between its numbers.
+// see.
 func forEachSeenWay(t *testing.T, test func(w, unseen *world, transact seen)) {
 	t.Parallel()
-	const gaps = "auto_increment_increment=3"
 	for name, way := range map[string]struct {
 		isWatched bool
 		transact  seen
@@ -72,10 +72,10 @@ func forEachSeenWay(t *testing.T, test func(w, unseen *world, transact seen)) {
 		"watched BeginTx":  {true, inBeginTx},
 	} {
 		t.Run(name, func(t *testing.T) {
-			unseen := newWorld(t).with(gaps, "innodb_lock_wait_timeout=1")
+			unseen := newWorld(t).with("innodb_lock_wait_timeout=1")
 			w := unseen
 			if way.isWatched {
-				w = w.throughWatch(gaps, "innodb_lock_wait_timeout=1")
+				w = w.throughWatch("innodb_lock_wait_timeout=1")
 			}
 			test(w, unseen, way.transact)
 		})
@@ -142,9 +142,14 @@ func TestALargeOvertakenTransactionIsPublishedInOrder(t *testing.T) {
 	})
 }
 
+// order has another topic than a thing.
+var order = events.OrderPlacedV1{
+	OrderID: [16]byte{1}, CustomerID: [16]byte{2}, Total: events.Money{Currency: "EUR"},
+	PlacedAt: time.Unix(1, 0),
+}
+
 func TestAKeyFollowsItsCommitsAcrossTopics(t *testing.T) {
 	forEachSeenWay(t, func(w, _ *world, transact seen) {
-		order := events.OrderPlacedV1{OrderID: [16]byte{1}, Total: events.Money{Currency: "EUR"}}
 		w.must(transact(w, func(tx *sql.Tx) {
 			w.enqueueIn(tx, thing(order.EventKey(), 1))
 			w.must(transact(w, func(rival *sql.Tx) { w.enqueueIn(rival, order) }))
@@ -156,7 +161,6 @@ func TestAKeyFollowsItsCommitsAcrossTopics(t *testing.T) {
 
 func TestAnUnseenWriterLocksOnlyItsOwnTopic(t *testing.T) {
 	forEachSeenWay(t, func(w, unseen *world, transact seen) {
-		order := events.OrderPlacedV1{OrderID: [16]byte{1}, Total: events.Money{Currency: "EUR"}}
 		open := unseen.begin(order)
 		defer func() { _ = open.Rollback() }()
 

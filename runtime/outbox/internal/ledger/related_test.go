@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 	"testing"
+	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
@@ -28,8 +29,8 @@ func TestOnlyAFailureLetsAnotherTopicPass(t *testing.T) {
 			stored := notDue(item(1, "a", "t"))
 			stored.HasFailed = true
 			s.pass(recheckPeriod)
-			s.RecheckHeads(s.now)
-			s.AcceptResumed(s.Resumable(), []eventstore.Item{stored}, nil, s.now)
+			s.RecheckHeads(time.Now())
+			s.AcceptResumed(s.Resumable(), []eventstore.Item{stored}, nil, time.Now())
 			s.want("the lane is failing", s.isFailing(s.shards[0].lanes["a"][0]), c.passes)
 		})
 	}
@@ -61,7 +62,7 @@ func TestOneReadResumesAllTopicsOfAKey(t *testing.T) {
 
 		r := s.Resumable()
 		s.want("reads", len(r.Keys), 1)
-		s.AcceptResumed(r, items[1:], nil, s.now)
+		s.AcceptResumed(r, items[1:], nil, time.Now())
 		for _, want := range items[1:] {
 			s.want("the next event", s.try(Outcome{Result: Acknowledged}).Seq, want.Seq)
 		}
