@@ -108,13 +108,16 @@ func TestAKeyIsNotReadOnWhileItsTopicIsDown(t *testing.T) {
 	for range breakerThreshold - 1 {
 		l.ended(now, l.begun(now)[0], results(Unreachable))
 	}
-	l.ended(now, up, results(Refused))
+	l.ended(now, up, results(NotTried))
 	l.settledAll()
 	p, _ := l.Plan(now)
 	l.AcceptDue(p, []eventstore.Item{item(21, "a", "up")}, nil)
 	l.ended(now, l.begun(now)[0], acknowledge)
 	l.settledAll()
 	r := l.Resumable()
+	if len(r.Keys) != 1 {
+		t.Fatalf("got %+v, want the key", r.Keys)
+	}
 	l.AcceptResumed(r, []eventstore.Item{item(22, "a", "t")}, nil, now)
 	if r := l.Resumable(); len(r.Keys) != 0 || !l.shards[0].lanes["a"][0].awaitsTopic() {
 		t.Errorf("got %+v to read although the topic cannot be reached", r.Keys)
