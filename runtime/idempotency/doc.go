@@ -46,6 +46,29 @@ package idempotency
 // ttl has passed, a sweep or a retry reads the job and corrects the expiry. A relay's role
 // therefore needs SELECT on job.
 //
+// # Tenants
+//
+// If the catalogue has a scope, a key is stored under its tenant's own id, which is a hash of the
+// id above and the tenant. That row, its lock and its primary key alone decide whether a tenant's
+// request has run, so no other tenant can affect the answer.
+//
+// Replicas of 0.9, and those whose catalogue has no scope yet, know only the id above, which all
+// tenants share. A request that has locked its own id and found no row therefore tries the lock of
+// the shared id too, in the same transaction. If it gets the lock, it reads the shared row:
+//
+//   - A live row without is_copy comes from such a replica. It names no tenant, and is replayed.
+//   - A live copy belongs to another tenant. The request runs, and stores only its own row.
+//   - Otherwise the request runs, and also stores a copy of its row there, for such replicas.
+//
+// A request that runs announces itself with a third lock. If the shared id is locked and announced,
+// another tenant is running, so the request runs at once without a copy. Without an announcement,
+// the holder may be running this very request. The request then tries again for up to a second,
+// which is ample for a tenant to announce itself, and gets 409 after that.
+//
+// One row that names its tenant would take less space than two. However, a tenant's key could then
+// be under either id, no primary key would prevent a second commit, and no later release could stop
+// reading the shared id.
+//
 // # Requests
 //
 // The key may be quoted or bare, and is looked up before the request is validated. JSON may be

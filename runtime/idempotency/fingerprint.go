@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"compress/gzip"
+	"context"
 	"crypto/hmac"
 	"io"
 	"mime"
@@ -14,12 +15,13 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
 // identify derives the request's secrets and fingerprints. A request without a key gets a random
 // one that expires at once, so that its transaction works like any other.
-func (c *call) identify(r Request) (err error) {
+func (c *call) identify(ctx context.Context, r Request) (err error) {
 	size := len(r.Content.body)
 	if c.keyless = c.OptionalKey && r.Key == ""; c.keyless {
 		r = Request{Scope: r.Scope, Key: uuid.NewString()}
@@ -27,6 +29,10 @@ func (c *call) identify(r Request) (err error) {
 	if c.secrets, err = c.derive(r.Scope, r.Key); err != nil {
 		return err
 	}
+	if header := c.store.Scope.Header; header != "" && !c.keyless {
+		c.secrets = c.forTenant(outbox.HeaderFromContext(ctx, header))
+	}
+
 	if size > c.MaxRequestBytes {
 		return ErrTooLarge
 	}

@@ -117,11 +117,23 @@ func (c *call) holdExpired(ctx context.Context, read answer) bool {
 	if err != nil {
 		return false
 	}
+
+	// The answer may have come from the shared id. A copy there must also expire with its key.
+	if c.sharedID != nil {
+		shared, err := s.Keys.ReadKeyExpiry(ctx, c.sharedID)
+		if err == nil {
+			_, err = review(ctx, s, shared, now)
+		}
+		if err != nil {
+			return false
+		}
+	}
+
 	keys, err := s.Keys.ReadKeyExpiry(ctx, c.id)
 	if err != nil {
 		return false
 	}
-	if len(keys) == 0 || !keys[0].At.After(now) { // a concurrent review came first
+	if len(keys) == 0 || !keys[0].At.After(now) { // an earlier review has ended the hold
 		return true
 	}
 	// A concurrent request may have reused the expired key, which then names another job.

@@ -17,10 +17,12 @@ import (
 
 // The formats in this file are stored, and must stay readable by every later release.
 
-// secrets are derived from a request's endpoint, scope and key. Only id is stored.
+// secrets are derived from a request's endpoint, scope and key. Only the ids are stored.
 type secrets struct {
 	id, mac []byte
 	cipher  cipher.AEAD
+	// sharedID is nil unless id belongs to one tenant. It is the id in a catalogue without a scope.
+	sharedID []byte
 }
 
 // checkKey returns key in its normal form.
@@ -66,6 +68,14 @@ func (e *endpoint) derive(scope, key string) (secrets, error) {
 	}
 	gcm, err := cipher.NewGCMWithRandomNonce(block)
 	return secrets{id: k[:32:32], mac: k[32:64], cipher: gcm}, err
+}
+
+// forTenant gives a tenant its own id. The requests that name no tenant count as one more tenant.
+// The other secrets stay, so that the same record can be stored under both ids.
+func (s secrets) forTenant(tenant string) secrets {
+	own := sha256.Sum256(appendFields(nil, "outboxgen idempotency tenant 1", string(s.id), tenant))
+	s.sharedID, s.id = s.id, own[:]
+	return s
 }
 
 func (s secrets) sign(content []byte) []byte {

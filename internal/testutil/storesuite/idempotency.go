@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"log/slog"
+	"maps"
 	"sync"
 	"testing"
 
@@ -26,7 +27,7 @@ type KeyDatabase[Tx any] struct {
 
 // TestIdempotency checks the contract of idempotent endpoints. It calls open once for each case.
 func TestIdempotency[Tx any](t *testing.T, open func(*testing.T) KeyDatabase[Tx]) {
-	for name, test := range map[string]func(*keySuite[Tx]){
+	cases := map[string]func(*keySuite[Tx]){
 		"concurrent requests have one effect":      (*keySuite[Tx]).testConcurrent,
 		"running request refuses duplicates":       (*keySuite[Tx]).testInFlight,
 		"waiting duplicate takes over a failure":   (*keySuite[Tx]).testWait,
@@ -49,7 +50,10 @@ func TestIdempotency[Tx any](t *testing.T, open func(*testing.T) KeyDatabase[Tx]
 		"bad request stores nothing":               (*keySuite[Tx]).testBadRequests,
 		"unstorable response rolls back":           (*keySuite[Tx]).testBadResponses,
 		"releases replay each other's requests":    (*keySuite[Tx]).testReleases,
-	} {
+	}
+	maps.Copy(cases, tenantKeyCases[Tx]())
+
+	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := &keySuite[Tx]{T: t, KeyDatabase: open(t)}
@@ -92,7 +96,7 @@ func (s *keySuite[Tx]) write(ctx context.Context, tx Tx) error {
 func (s *keySuite[Tx]) do(
 	store storage.Store, r idempotency.Request, then func(context.Context, Tx) error,
 ) (idempotency.Result, error) {
-	return idempotency.Do(s.Context(), store, &s.endpoint, r,
+	return idempotency.Do(s.contextFor(store), store, &s.endpoint, r,
 		func(ctx context.Context, tx Tx) ([]byte, error) {
 			err := s.write(ctx, tx)
 			if err == nil && then != nil {
@@ -114,9 +118,16 @@ func (s *keySuite[Tx]) expect(store storage.Store, replayed bool, want error) st
 
 // hold starts r and returns while its handler runs. finish makes the handler return an error.
 func (s *keySuite[Tx]) hold(r idempotency.Request) (finish func(error) error) {
+	return s.holdOn(s.store, r)
+}
+
+// holdOn is hold for any store.
+func (s *keySuite[Tx]) holdOn(
+	store storage.Store, r idempotency.Request,
+) (finish func(error) error) {
 	started, result, done := make(chan struct{}), make(chan error, 1), make(chan error, 1)
 	go func() {
-		_, err := s.do(s.store, r, func(context.Context, Tx) error {
+		_, err := s.do(store, r, func(context.Context, Tx) error {
 			close(started)
 			return <-result
 		})

@@ -220,9 +220,9 @@ func (s *keySuite[Tx]) testSweep() {
 
 func (s *keySuite[Tx]) testDump() {
 	response := s.expect(s.store, false, nil)
-	var c [5]string
+	var c [6]string
 	s.is(s.DB.QueryRow("SELECT * FROM idempotency_key").
-		Scan(&c[0], &c[1], &c[2], &c[3], &c[4]), nil)
+		Scan(&c[0], &c[1], &c[2], &c[3], &c[4], &c[5]), nil)
 	for _, secret := range []string{response, s.request.Key, s.request.Scope, "secret"} {
 		if strings.Contains(strings.Join(c[:], ""), secret) {
 			s.Errorf("the row contains %q", secret)

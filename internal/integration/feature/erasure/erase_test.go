@@ -233,7 +233,7 @@ func TestCommandListsRemainingRowsAndLimits(t *testing.T) {
 	opaque := bob.message("shop")
 	opaque.Payload = []byte{0, 1, 2}
 	w.subscriber(inbox.Config{}).deliver(opaque)
-	w.exec("INSERT INTO idempotency_key VALUES (x'01', 'a', x'', x'', 4102444800000000)")
+	w.exec("INSERT INTO idempotency_key VALUES (x'01', 'a', x'', x'', 4102444800000000, 0)")
 
 	code, output := w.command("erase", "--subject", ann.id.String())
 	w.equal("exit code", code, operate.ExitProblems)

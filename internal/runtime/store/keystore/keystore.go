@@ -15,7 +15,12 @@ import (
 type Record struct {
 	Fingerprint, Response []byte
 	Live                  bool // the row exists and has not expired
+	IsCopy                bool // the row repeats a tenant's key under its shared id
 }
+
+// AnswersEveryTenant reports whether a row with a shared id is replayed. It is if the replica that
+// stored it did not separate tenants, because its tenant is then unknown.
+func (r Record) AnswersEveryTenant() bool { return r.Live && !r.IsCopy }
 
 // KeyExpiry is the expiry of a stored key.
 type KeyExpiry struct {
@@ -26,7 +31,11 @@ type KeyExpiry struct {
 
 // ClaimParams are the parameters of Store.ClaimKey.
 type ClaimParams struct {
-	ID       []byte
+	ID []byte
+	// SharedID is nil unless ID belongs to one tenant. It is the id that the key has on a replica
+	// which does not separate tenants. The claim then excludes such replicas, may have the record
+	// that one of them stored, and stores a copy for them unless another tenant has the shared id.
+	SharedID []byte
 	Endpoint string
 	TTL      time.Duration // counted from the insert
 	Idle     time.Duration // after which the database should end a silent transaction
@@ -50,6 +59,25 @@ type Claim struct {
 	// Undo rolls back all writes and keeps the lock.
 	Undo func() error
 	// Insert stores the key, and reports false if a row exists. It comes last, and may commit.
+	Insert func(Record) (bool, error)
+	// ClaimCopy tries the lock of ClaimParams.SharedID in the same transaction. Each engine
+	// provides it for package sqlstore, which calls it at most once, before any other function.
+	ClaimCopy func() (CopyClaim, error)
+}
+
+// CopyClaim is the claim of a shared id. Only IsAnnounced may be used unless it is Locked.
+type CopyClaim struct {
+	Record
+	Locked bool
+	// Announce takes a second lock, which tells other tenants that the first is not held by one of
+	// their own requests. Claim.Undo keeps both locks.
+	Announce func() error
+	// IsAnnounced reports whether another transaction has called Announce. If none has, the caller
+	// must roll back, since it may delay the next call of Announce.
+	IsAnnounced func() (bool, error)
+	// DeleteExpired deletes the row if it has expired.
+	DeleteExpired func() error
+	// Insert stores the copy. A row that exists makes either it or Claim.Insert report false.
 	Insert func(Record) (bool, error)
 }
 

@@ -3,12 +3,14 @@ package mysql
 import (
 	"context"
 	"database/sql"
+	"encoding/hex"
 	"fmt"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/innodb"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/mysql/queries"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/portable"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
@@ -18,25 +20,20 @@ func (s *engine) HandlerMayQueue() bool { return s.server.Busy() }
 func (s *engine) ClaimKey(ctx context.Context, p keystore.ClaimParams) error {
 	p.Options.Idle = p.Idle
 	locked := false
-	run := func(untyped any) error {
+	run := func(untyped any) (err error) {
 		tx := untyped.(*sql.Tx)
-		db := s.queriesOn(tx)
-		n, err := db.TryLock(ctx, queries.TryLockParams{LockName: fmt.Sprintf("key %x", p.ID)})
-		locked = n == 1
-		if !locked {
+		if locked, err = s.tryKeyLock(ctx, tx, p.ID); !locked {
 			return s.failed("lock the key", err)
 		}
-		key := s.KeyQueries(ctx, db, p)
-		// The handler follows this read if the key has expired.
-		key.Read = func() (r keystore.Record, err error) {
-			err = s.readAside(ctx, tx, func(ctx context.Context, db *operations) (err error) {
-				r, err = s.ReadKey(ctx, db, p.ID)
-				return err
-			})
-			return r, err
-		}
+
+		key := s.keyQueries(ctx, tx, p, p.ID)
 		key.Undo = func() error { return innodb.UndoHandler(ctx, tx) }
-		return key.Claim(tx, p)
+		claim, err := key.Claim(tx)
+		if err != nil {
+			return err
+		}
+		claim.ClaimCopy = func() (keystore.CopyClaim, error) { return s.claimCopy(ctx, tx, p, key) }
+		return p.Run(claim)
 	}
 	err := s.server.InTx(ctx, inboxstore.InTxParams[any]{Options: p.Options, Run: run})
 	if err != nil || locked {
@@ -48,6 +45,45 @@ func (s *engine) ClaimKey(ctx context.Context, p keystore.ClaimParams) error {
 		return err
 	}
 	return p.Run(keystore.Claim{Record: r})
+}
+
+func (s *engine) tryKeyLock(ctx context.Context, tx *sql.Tx, id []byte) (bool, error) {
+	n, err := s.queriesOn(tx).TryLock(ctx,
+		queries.TryLockParams{LockName: fmt.Sprintf("key %x", id)})
+	return n == 1, err
+}
+
+func (s *engine) keyQueries(
+	ctx context.Context, tx *sql.Tx, p keystore.ClaimParams, id []byte,
+) *portable.Key {
+	key := s.KeyQueries(ctx, s.queriesOn(tx), p, id)
+	// The handler may follow this read, and must not inherit its snapshot.
+	key.Read = func() (r keystore.Record, err error) {
+		err = s.readAside(ctx, tx, func(ctx context.Context, db *operations) (err error) {
+			r, err = s.ReadKey(ctx, db, id)
+			return err
+		})
+		return r, err
+	}
+	return key
+}
+
+// claimCopy implements keystore.Claim.ClaimCopy.
+func (s *engine) claimCopy(
+	ctx context.Context, tx *sql.Tx, p keystore.ClaimParams, own *portable.Key,
+) (shared keystore.CopyClaim, _ error) {
+	locked, err := s.tryKeyLock(ctx, tx, p.SharedID)
+	if locked {
+		shared, err = own.ClaimCopy(s.keyQueries(ctx, tx, p, p.SharedID))
+	}
+
+	db, lockName := s.queriesOn(tx), hex.EncodeToString(p.SharedID)
+	shared.Announce = func() error { return db.AnnounceCopy(ctx, lockName) }
+	shared.IsAnnounced = func() (bool, error) {
+		n, err := db.IsCopyAnnounced(ctx, lockName)
+		return n == 1, err
+	}
+	return shared, err
 }
 
 // ReadKeyForReplay reads a key without its lock. The request that holds the lock may have a commit

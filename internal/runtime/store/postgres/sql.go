@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -13,7 +12,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/overflow"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgsql"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
@@ -139,54 +137,6 @@ func (p *sqlPool) beginBatch(
 		return n == 1, err
 	}
 	return consumerstore.BeginBatchResult{Next: next}, err
-}
-
-func (p *sqlPool) claimKey(ctx context.Context, params keystore.ClaimParams) error {
-	return p.Request(ctx, params.Options, func(tx *sql.Tx, strict bool) error {
-		c := keystore.Claim{Tx: tx}
-		if err := p.lockKey(ctx, &c, params, strict); err != nil {
-			return p.s.failed("lock the key", err)
-		}
-		return params.Run(c)
-	})
-}
-
-func (p *sqlPool) lockKey(
-	ctx context.Context, c *keystore.Claim, params keystore.ClaimParams,
-	strict bool,
-) error {
-	db := p.s.queriesIn(c.Tx)
-	lock, err := db.LockKey(ctx, queries.LockKeyParams{
-		ID: params.ID, IdleMs: fmt.Sprint(min(params.Idle.Milliseconds(), math.MaxInt32)),
-	})
-	if err != nil {
-		return err
-	}
-	var fresh int64
-	c.Locked = lock.Locked
-	if c.Locked && strict {
-		err = pgsql.Tentatively(ctx, c.Tx.(*sql.Tx),
-			func() (err error) { fresh, err = db.ProbeKey(ctx, params.ID); return err })
-	}
-	if err == nil && fresh == 0 {
-		c.Record, err = sqlstore.ReadKey(ctx, db, params.ID)
-		err = p.s.failed("read the key", err)
-	}
-	if err != nil {
-		return err
-	}
-	c.DeleteExpired = func() error { return db.DeleteExpiredKey(ctx, params.ID) }
-	return p.BeginRequest(ctx, c, pgsql.Key{
-		RestorePlanner: queries.RestoreKeyPlanner,
-		Insert: func(r keystore.Record) error {
-			_, err := db.InsertKey(ctx, query.InsertKeyParams{
-				ID: params.ID, Endpoint: params.Endpoint, Fingerprint: r.Fingerprint,
-				Response: r.Response,
-				TtlUs:    params.TTL.Microseconds(),
-			})
-			return err
-		},
-	})
 }
 
 func (p *sqlPool) transactJobs(

@@ -19,10 +19,21 @@ func (s *engine) HandlerMayQueue() bool { return true }
 func (s *engine) ClaimKey(ctx context.Context, p keystore.ClaimParams) error {
 	run := func(untyped any) error {
 		tx := untyped.(*sql.Tx)
-		key := s.KeyQueries(ctx, s.queriesOn(tx), p)
+		db := s.queriesOn(tx)
+		key := s.KeyQueries(ctx, db, p, p.ID)
 		key.Undo = func() error { return s.file.UndoHandler(ctx, tx) }
 		key.Check = func() error { return s.file.CheckHandlerTx(ctx, tx) }
-		return key.Claim(tx, p)
+		claim, err := key.Claim(tx)
+		if err != nil {
+			return err
+		}
+
+		claim.ClaimCopy = func() (keystore.CopyClaim, error) {
+			shared, err := key.ClaimCopy(s.KeyQueries(ctx, db, p, p.SharedID))
+			shared.Announce = func() error { return nil }
+			return shared, err
+		}
+		return p.Run(claim)
 	}
 	return s.file.InTx(ctx, inboxstore.InTxParams[any]{Options: p.Options, Run: run})
 }

@@ -22,15 +22,29 @@ func (s keys) ReadKey(ctx context.Context, id []byte) (keystore.Record, error) {
 func ReadKey(ctx context.Context, db Queries, id []byte) (r keystore.Record, _ error) {
 	rows, err := db.ReadKey(ctx, id)
 	for _, row := range rows { // at most one
-		r.Fingerprint, r.Response, r.Live = row.Fingerprint, row.Response, row.Live
+		r = keystore.Record{
+			Fingerprint: row.Fingerprint, Response: row.Response,
+			Live: row.Live, IsCopy: row.IsCopy,
+		}
 	}
 	return r, err
+}
+
+// KeyRow returns the row that stores a record under an id.
+func KeyRow(p keystore.ClaimParams, id []byte, r keystore.Record) query.InsertKeyParams {
+	return query.InsertKeyParams{
+		ID: id, Endpoint: p.Endpoint, TtlUs: p.TTL.Microseconds(),
+		Fingerprint: r.Fingerprint, Response: r.Response, IsCopy: r.IsCopy,
+	}
 }
 
 // ClaimKey implements keystore.Store.
 func (s keys) ClaimKey(ctx context.Context, p keystore.ClaimParams) error {
 	if err := s.keysChecked.Do(func() error { return s.engine.CheckKeyTables(ctx) }); err != nil {
 		return s.failed("check the tables", err)
+	}
+	if p.SharedID != nil {
+		return s.claimForTenant(ctx, p)
 	}
 	if s.engine.HandlerMayQueue() { // a replay need not wait for its turn
 		if r, err := s.engine.ReadKeyForReplay(ctx, p.ID); err == nil && r.Live {

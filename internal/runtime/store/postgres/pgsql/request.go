@@ -45,16 +45,46 @@ func (d *DB) BeginRequest(ctx context.Context, c *keystore.Claim, k Key) error {
 		return err
 	}
 	c.Undo = func() error { return t.Undo(ctx) }
-	c.Insert = func(r keystore.Record) (bool, error) {
-		const insertIdle = 10 * time.Second
-		err := t.Leave(ctx, insertIdle)
-		if err != nil {
+	c.Insert = func(r keystore.Record) (bool, error) { return t.insertKey(ctx, k, r) }
+	return t.guard(ctx, k.RestorePlanner)
+}
+
+// BeginCopy completes the claim of a shared id, after that has been locked and read. It follows
+// BeginRequest.
+func BeginCopy(ctx context.Context, tx *sql.Tx, c *keystore.CopyClaim, k Key) error {
+	t, err := handlerOf(tx)
+	if err != nil {
+		return err
+	}
+
+	c.Insert = func(r keystore.Record) (bool, error) { return t.insertKey(ctx, k, r) }
+	if !c.Locked {
+		return t.exec(ctx, k.RestorePlanner)
+	}
+
+	announce := c.Announce
+	c.Announce = func() error {
+		if err := announce(); err != nil {
+			return err
+		}
+		// The savepoint moves behind the locks, so that Undo keeps them.
+		return t.exec(ctx, k.RestorePlanner, handlertx.Release, handlertx.Save)
+	}
+	return nil
+}
+
+// insertKey ends the handler's part of the transaction, and stores a row of its key.
+func (t *handlerTx) insertKey(ctx context.Context, k Key, r keystore.Record) (bool, error) {
+	const insertIdle = 10 * time.Second
+	if !t.left {
+		if err := t.Leave(ctx, insertIdle); err != nil {
 			return false, err
 		}
-		if err = k.Insert(r); handlertx.IsDuplicate(err) {
-			return false, nil
-		}
-		return err == nil, err
 	}
-	return t.guard(ctx, k.RestorePlanner)
+
+	err := k.Insert(r)
+	if handlertx.IsDuplicate(err) {
+		return false, nil
+	}
+	return err == nil, err
 }
