@@ -605,6 +605,7 @@ type InsertKeyParams struct {
 	Fingerprint []byte
 	Response    []byte
 	TtlUs       int64
+	IsCopy      bool
 }
 
 type InsertRelayParams struct {
@@ -709,7 +710,7 @@ type ListDeadMessagesRow struct {
 	Replaying   bool
 	Replays     int
 	ReplayID    storage.ID
-	KeyTenant   string // only on PostgreSQL and MySQL
+	KeyTenant   string
 }
 
 type ListDueJobsParams struct {
@@ -1137,6 +1138,7 @@ type ReadKeyRow struct {
 	Fingerprint []byte
 	Response    []byte
 	Live        bool
+	IsCopy      bool
 }
 
 type ReadKeyExpiryRow = ListKeyExpiriesRow

@@ -41,5 +41,5 @@ WHERE NOT EXISTS (SELECT 1 FROM `inbox_hold` h WHERE h.consumer = sqlc.arg(consu
   AND GET_LOCK(SHA2(CONCAT(HEX(DATABASE()), 'outbox', HEX(CAST(sqlc.arg(lock_name) AS BINARY))), 256), 0) = 1;
 
 -- name: InsertKey :exec
-INSERT INTO `idempotency_key` (id, endpoint, fingerprint, response, expires_at)
-VALUES (sqlc.arg(id), sqlc.arg(endpoint), sqlc.arg(fingerprint), sqlc.arg(response), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(sqlc.arg(ttl_us) AS SIGNED));
+INSERT INTO `idempotency_key` (id, endpoint, fingerprint, response, expires_at, is_copy)
+VALUES (sqlc.arg(id), sqlc.arg(endpoint), sqlc.arg(fingerprint), sqlc.arg(response), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(sqlc.arg(ttl_us) AS SIGNED), sqlc.arg(is_copy));

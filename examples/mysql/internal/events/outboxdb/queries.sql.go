@@ -193,8 +193,8 @@ func (q *Queries) InsertEventWithPolicy(ctx context.Context, arg InsertEventWith
 }
 
 const insertKey = `-- name: InsertKey :exec
-INSERT INTO ` + "`" + `idempotency_key` + "`" + ` (id, endpoint, fingerprint, response, expires_at)
-VALUES (?, ?, ?, ?, (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(? AS SIGNED))
+INSERT INTO ` + "`" + `idempotency_key` + "`" + ` (id, endpoint, fingerprint, response, expires_at, is_copy)
+VALUES (?, ?, ?, ?, (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(? AS SIGNED), ?)
 `
 
 type InsertKeyParams struct {
@@ -203,6 +203,7 @@ type InsertKeyParams struct {
 	Fingerprint []byte
 	Response    []byte
 	TtlUs       int64
+	IsCopy      int64
 }
 
 func (q *Queries) InsertKey(ctx context.Context, arg InsertKeyParams) error {
@@ -212,6 +213,7 @@ func (q *Queries) InsertKey(ctx context.Context, arg InsertKeyParams) error {
 		arg.Fingerprint,
 		arg.Response,
 		arg.TtlUs,
+		arg.IsCopy,
 	)
 	return err
 }

@@ -45,6 +45,6 @@ VALUES (@id, @queue, @type, @version, @priority, @key, @key_tenant, @unique_key,
 ON CONFLICT DO NOTHING;
 
 -- name: InsertKey :execrows
-INSERT INTO "idempotency_key" (id, endpoint, fingerprint, response, expires_at)
-VALUES (@id, @endpoint, @fingerprint, @response, CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(@ttl_us AS INTEGER))
+INSERT INTO "idempotency_key" (id, endpoint, fingerprint, response, expires_at, is_copy)
+VALUES (@id, @endpoint, @fingerprint, @response, CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(@ttl_us AS INTEGER), @is_copy)
 ON CONFLICT DO NOTHING;

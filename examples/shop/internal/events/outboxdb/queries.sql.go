@@ -235,8 +235,8 @@ func (q *Queries) InsertJob(ctx context.Context, arg InsertJobParams) (int64, er
 }
 
 const insertKey = `-- name: InsertKey :execrows
-INSERT INTO "idempotency_key" (id, endpoint, fingerprint, response, expires_at)
-VALUES (?1, ?2, ?3, ?4, CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?5 AS INTEGER))
+INSERT INTO "idempotency_key" (id, endpoint, fingerprint, response, expires_at, is_copy)
+VALUES (?1, ?2, ?3, ?4, CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?5 AS INTEGER), ?6)
 ON CONFLICT DO NOTHING
 `
 
@@ -246,6 +246,7 @@ type InsertKeyParams struct {
 	Fingerprint []byte
 	Response    []byte
 	TtlUs       int64
+	IsCopy      int64
 }
 
 func (q *Queries) InsertKey(ctx context.Context, arg InsertKeyParams) (int64, error) {
@@ -255,6 +256,7 @@ func (q *Queries) InsertKey(ctx context.Context, arg InsertKeyParams) (int64, er
 		arg.Fingerprint,
 		arg.Response,
 		arg.TtlUs,
+		arg.IsCopy,
 	)
 	if err != nil {
 		return 0, err

@@ -109,5 +109,5 @@ SELECT unnest((@ids::text[])::uuid[]), (@queue::text), (@type::text), (@version:
 
 -- name: InsertKey :execrows
 -- A conflict must fail, since COMMIT is sent in the same batch.
-INSERT INTO "idempotency_key" (id, endpoint, fingerprint, response, expires_at)
-VALUES (@id, @endpoint, @fingerprint, @response, clock_timestamp() + (@ttl_us::bigint) * interval '1 microsecond');
+INSERT INTO "idempotency_key" (id, endpoint, fingerprint, response, expires_at, is_copy)
+VALUES (@id, @endpoint, @fingerprint, @response, clock_timestamp() + (@ttl_us::bigint) * interval '1 microsecond', @is_copy);

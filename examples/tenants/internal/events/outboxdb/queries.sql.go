@@ -429,8 +429,8 @@ func (q *Queries) InsertJobs(ctx context.Context, arg InsertJobsParams) error {
 }
 
 const insertKey = `-- name: InsertKey :execrows
-INSERT INTO "idempotency_key" (id, endpoint, fingerprint, response, expires_at)
-VALUES ($1, $2, $3, $4, clock_timestamp() + ($5::bigint) * interval '1 microsecond')
+INSERT INTO "idempotency_key" (id, endpoint, fingerprint, response, expires_at, is_copy)
+VALUES ($1, $2, $3, $4, clock_timestamp() + ($5::bigint) * interval '1 microsecond', $6)
 `
 
 type InsertKeyParams struct {
@@ -439,6 +439,7 @@ type InsertKeyParams struct {
 	Fingerprint []byte
 	Response    []byte
 	TtlUs       int64
+	IsCopy      bool
 }
 
 // A conflict must fail, since COMMIT is sent in the same batch.
@@ -449,6 +450,7 @@ func (q *Queries) InsertKey(ctx context.Context, arg InsertKeyParams) (int64, er
 		arg.Fingerprint,
 		arg.Response,
 		arg.TtlUs,
+		arg.IsCopy,
 	)
 	if err != nil {
 		return 0, err

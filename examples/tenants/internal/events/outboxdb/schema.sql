@@ -639,6 +639,13 @@ CREATE INDEX "idempotency_expiry" ON "idempotency_key" (expires_at);
 
 INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('idempotency', 1, 1);
 
+-- Lets each tenant have its own idempotency keys. A service with a scope also stores a copy of each
+-- key for the replicas that do not separate tenants. This column marks the copies, so that the
+-- service answers no other tenant from them.
+ALTER TABLE "idempotency_key" ADD COLUMN is_copy boolean NOT NULL DEFAULT false;
+
+UPDATE "outbox_schema" SET version = 2 WHERE feature = 'idempotency';
+
 -- Creates the list of stores, for a service that uses several databases or schemas. The table stays
 -- empty in a service with one store.
 

@@ -9,6 +9,19 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
 )
 
+// The transaction holds the key's lock, so it waits only while the previous holder releases its locks.
+func (q *Queries) AnnounceCopy(ctx context.Context, lockName string) error {
+	return query.Exec(ctx, q.conn, q.statements.AnnounceCopy(lockName))
+}
+
+func (s *Statements) AnnounceCopy(lockName string) query.Statement {
+	return query.Bind(s.announceCopy, lockName)
+}
+
+const announceCopy = `-- name: AnnounceCopy :exec
+SELECT GET_LOCK(SHA2(CONCAT(HEX(DATABASE()), 'zqkeys_idempotency_key', HEX(CAST(? AS BINARY))), 256), 1)
+`
+
 // Replaces the placeholder that was inserted before the handler ran.
 func (q *Queries) AnswerKey(ctx context.Context, p query.AnswerKeyParams) error {
 	return query.Exec(ctx, q.conn, q.statements.AnswerKey(p))
@@ -38,19 +51,37 @@ DELETE FROM ` + "`" + `zqkeys_idempotency_key` + "`" + ` WHERE id = ? AND expire
 func (q *Queries) InsertKey(ctx context.Context, p query.InsertKeyParams) error {
 	return q.statements.own.InsertKey(ctx, q.conn, OwnInsertKeyParams{
 		ID: p.ID, Endpoint: p.Endpoint, Fingerprint: p.Fingerprint, Response: p.Response,
-		TtlUs: p.TtlUs,
+		TtlUs: p.TtlUs, IsCopy: convert.BoolToInt64(p.IsCopy),
 	})
 }
 
 func (s *Statements) InsertKey(p query.InsertKeyParams) query.Statement {
 	return query.Bind(
 		s.insertKey, p.ID, p.Endpoint, p.Fingerprint, p.Response, p.TtlUs,
+		convert.BoolToInt64(p.IsCopy),
 	)
 }
 
 const insertKey = `-- name: InsertKey :exec
-INSERT INTO ` + "`" + `zqkeys_idempotency_key` + "`" + ` (id, endpoint, fingerprint, response, expires_at)
-VALUES (?, ?, ?, ?, (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(? AS SIGNED))
+INSERT INTO ` + "`" + `zqkeys_idempotency_key` + "`" + ` (id, endpoint, fingerprint, response, expires_at, is_copy)
+VALUES (?, ?, ?, ?, (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(? AS SIGNED), ?)
+`
+
+func (q *Queries) IsCopyAnnounced(ctx context.Context, lockName string) (int64, error) {
+	var c struct {
+		Announced int64
+	}
+	columns := []any{&c.Announced}
+	err := query.One(ctx, q.conn, q.statements.IsCopyAnnounced(lockName), columns)
+	return c.Announced, err
+}
+
+func (s *Statements) IsCopyAnnounced(lockName string) query.Statement {
+	return query.Bind(s.isCopyAnnounced, lockName)
+}
+
+const isCopyAnnounced = `-- name: IsCopyAnnounced :one
+SELECT CAST(IS_USED_LOCK(SHA2(CONCAT(HEX(DATABASE()), 'zqkeys_idempotency_key', HEX(CAST(? AS BINARY))), 256)) IS NOT NULL AS SIGNED) AS announced
 `
 
 func (q *Queries) ListKeyExpiries(ctx context.Context, p query.ListKeyExpiriesParams) ([]*query.ListKeyExpiriesRow, error) {
@@ -84,12 +115,15 @@ func (q *Queries) ReadKey(ctx context.Context, id []byte) ([]*query.ReadKeyRow, 
 		Fingerprint []byte
 		Response    []byte
 		Live        int64
+		IsCopy      int64
 	}
-	columns := []any{&c.Fingerprint, &c.Response, &c.Live}
+	columns := []any{
+		&c.Fingerprint, &c.Response, &c.Live, &c.IsCopy,
+	}
 	return query.Many(ctx, q.conn, q.statements.ReadKey(id), columns, func() *query.ReadKeyRow {
 		return &query.ReadKeyRow{
 			Fingerprint: c.Fingerprint, Response: c.Response,
-			Live: convert.BoolFromInt64(c.Live),
+			Live: convert.BoolFromInt64(c.Live), IsCopy: convert.BoolFromInt64(c.IsCopy),
 		}
 	})
 }
@@ -99,7 +133,7 @@ func (s *Statements) ReadKey(id []byte) query.Statement {
 }
 
 const readKey = `-- name: ReadKey :many
-SELECT k.fingerprint, k.response, CAST(k.expires_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AS SIGNED) AS live
+SELECT k.fingerprint, k.response, CAST(k.expires_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AS SIGNED) AS live, k.is_copy
 FROM ` + "`" + `zqkeys_idempotency_key` + "`" + ` k WHERE k.id = ?
 `
 

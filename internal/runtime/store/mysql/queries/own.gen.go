@@ -119,4 +119,5 @@ type OwnInsertKeyParams struct {
 	Fingerprint []byte
 	Response    []byte
 	TtlUs       int64
+	IsCopy      int64
 }

@@ -24,6 +24,7 @@ type Statements struct {
 	addDeadMessage              string
 	addWaitingMessage           string
 	advanceHorizon              string
+	announceCopy                string
 	answerKey                   string
 	askForRetention             string
 	backdateWaitingMessage      string
@@ -127,6 +128,7 @@ type Statements struct {
 	insertTrackedBound          string
 	insertUniqueKey             string
 	inspectJob                  string
+	isCopyAnnounced             string
 	keepCopiedEvent             string
 	keysMove                    string
 	leaseHolds                  string
@@ -265,6 +267,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		addDeadMessage:              rename(addDeadMessage),
 		addWaitingMessage:           rename(addWaitingMessage),
 		advanceHorizon:              rename(advanceHorizon),
+		announceCopy:                rename(announceCopy),
 		answerKey:                   rename(answerKey),
 		askForRetention:             rename(askForRetention),
 		backdateWaitingMessage:      rename(backdateWaitingMessage),
@@ -368,6 +371,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		insertTrackedBound:          rename(insertTrackedBound),
 		insertUniqueKey:             rename(insertUniqueKey),
 		inspectJob:                  rename(inspectJob),
+		isCopyAnnounced:             rename(isCopyAnnounced),
 		keepCopiedEvent:             rename(keepCopiedEvent),
 		keysMove:                    rename(keysMove),
 		leaseHolds:                  rename(leaseHolds),

@@ -10,6 +10,19 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
 )
 
+// The transaction holds the key's lock, so it waits only for callers of IsCopyAnnounced, which are about to roll back.
+func (q *Queries) AnnounceCopy(ctx context.Context, id []byte) error {
+	return Exec(ctx, q.conn, q.statements.AnnounceCopy(id))
+}
+
+func (s *Statements) AnnounceCopy(id []byte) query.Statement {
+	return query.Bind(s.announceCopy, id)
+}
+
+const announceCopy = `-- name: AnnounceCopy :exec
+SELECT pg_advisory_xact_lock(hashtextextended('copy ' || encode($1::bytea, 'hex'), (834426560456248995) # COALESCE((SELECT n.tableoid::bigint FROM "zqschema"."zqprefix_outbox_schema" n WHERE n.feature = 'store' AND n.version = 2), 0)))
+`
+
 func (q *Queries) DeleteExpiredKey(ctx context.Context, id []byte) error {
 	return Exec(ctx, q.conn, q.statements.DeleteExpiredKey(id))
 }
@@ -26,19 +39,37 @@ DELETE FROM "zqschema"."zqkeys_idempotency_key" WHERE id = $1 AND expires_at <= 
 func (q *Queries) InsertKey(ctx context.Context, p query.InsertKeyParams) (int64, error) {
 	return q.statements.own.InsertKey(ctx, q.conn, OwnInsertKeyParams{
 		ID: p.ID, Endpoint: p.Endpoint, Fingerprint: p.Fingerprint, Response: p.Response,
-		TtlUs: p.TtlUs,
+		TtlUs: p.TtlUs, IsCopy: p.IsCopy,
 	})
 }
 
 func (s *Statements) InsertKey(p query.InsertKeyParams) query.Statement {
 	return query.Bind(
-		s.insertKey, p.ID, p.Endpoint, p.Fingerprint, p.Response, p.TtlUs,
+		s.insertKey, p.ID, p.Endpoint, p.Fingerprint, p.Response, p.TtlUs, p.IsCopy,
 	)
 }
 
 const insertKey = `-- name: InsertKey :execrows
-INSERT INTO "zqschema"."zqkeys_idempotency_key" (id, endpoint, fingerprint, response, expires_at)
-VALUES ($1, $2, $3, $4, clock_timestamp() + ($5::bigint) * interval '1 microsecond')
+INSERT INTO "zqschema"."zqkeys_idempotency_key" (id, endpoint, fingerprint, response, expires_at, is_copy)
+VALUES ($1, $2, $3, $4, clock_timestamp() + ($5::bigint) * interval '1 microsecond', $6)
+`
+
+// The lock is shared, so that callers do not mistake each other for AnnounceCopy.
+func (q *Queries) IsCopyAnnounced(ctx context.Context, id []byte) (bool, error) {
+	var c struct {
+		Announced bool
+	}
+	columns := []any{&c.Announced}
+	err := One(ctx, q.conn, q.statements.IsCopyAnnounced(id), columns)
+	return c.Announced, err
+}
+
+func (s *Statements) IsCopyAnnounced(id []byte) query.Statement {
+	return query.Bind(s.isCopyAnnounced, id)
+}
+
+const isCopyAnnounced = `-- name: IsCopyAnnounced :one
+SELECT (NOT pg_try_advisory_xact_lock_shared(hashtextextended('copy ' || encode($1::bytea, 'hex'), (834426560456248995) # COALESCE((SELECT n.tableoid::bigint FROM "zqschema"."zqprefix_outbox_schema" n WHERE n.feature = 'store' AND n.version = 2), 0))))::boolean AS announced
 `
 
 func (q *Queries) ListKeyExpiries(ctx context.Context, p query.ListKeyExpiriesParams) ([]*query.ListKeyExpiriesRow, error) {
@@ -131,11 +162,14 @@ func (q *Queries) ReadKey(ctx context.Context, id []byte) ([]*query.ReadKeyRow, 
 		Fingerprint []byte
 		Response    []byte
 		Live        bool
+		IsCopy      bool
 	}
-	columns := []any{&c.Fingerprint, &c.Response, &c.Live}
+	columns := []any{
+		&c.Fingerprint, &c.Response, &c.Live, &c.IsCopy,
+	}
 	return Many(ctx, q.conn, q.statements.ReadKey(id), columns, func() *query.ReadKeyRow {
 		return &query.ReadKeyRow{
-			Fingerprint: c.Fingerprint, Response: c.Response, Live: c.Live,
+			Fingerprint: c.Fingerprint, Response: c.Response, Live: c.Live, IsCopy: c.IsCopy,
 		}
 	})
 }
@@ -145,7 +179,7 @@ func (s *Statements) ReadKey(id []byte) query.Statement {
 }
 
 const readKey = `-- name: ReadKey :many
-SELECT k.fingerprint, k.response, (k.expires_at > clock_timestamp())::boolean AS live
+SELECT k.fingerprint, k.response, (k.expires_at > clock_timestamp())::boolean AS live, k.is_copy
 FROM "zqschema"."zqkeys_idempotency_key" k WHERE k.id = $1
 `
 

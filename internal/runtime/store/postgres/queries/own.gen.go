@@ -166,6 +166,7 @@ type OwnInsertKeyParams struct {
 	Fingerprint []byte
 	Response    []byte
 	TtlUs       int64
+	IsCopy      bool
 }
 
 type OwnRecordEventParams struct {

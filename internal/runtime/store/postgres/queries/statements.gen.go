@@ -23,6 +23,7 @@ type Statements struct {
 	addDeadMessage                           string
 	addWaitingMessage                        string
 	advanceHorizon                           string
+	announceCopy                             string
 	backdateWaitingMessage                   string
 	beginAttempt                             string
 	beginReplays                             string
@@ -123,6 +124,7 @@ type Statements struct {
 	inspectCapture                           string
 	inspectDatabase                          string
 	inspectJob                               string
+	isCopyAnnounced                          string
 	jobTablesUsable                          string
 	keepCopiedEvent                          string
 	leaseHolds                               string
@@ -264,6 +266,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		addDeadMessage:                           rename(addDeadMessage),
 		addWaitingMessage:                        rename(addWaitingMessage),
 		advanceHorizon:                           rename(advanceHorizon),
+		announceCopy:                             rename(announceCopy),
 		backdateWaitingMessage:                   rename(backdateWaitingMessage),
 		beginAttempt:                             rename(beginAttempt),
 		beginReplays:                             rename(beginReplays),
@@ -364,6 +367,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		inspectCapture:                           rename(inspectCapture),
 		inspectDatabase:                          rename(inspectDatabase),
 		inspectJob:                               rename(inspectJob),
+		isCopyAnnounced:                          rename(isCopyAnnounced),
 		jobTablesUsable:                          rename(jobTablesUsable),
 		keepCopiedEvent:                          rename(keepCopiedEvent),
 		leaseHolds:                               rename(leaseHolds),

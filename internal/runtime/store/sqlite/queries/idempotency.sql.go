@@ -39,19 +39,20 @@ DELETE FROM "zqkeys_idempotency_key" WHERE id = ?1 AND expires_at <= CAST(unixep
 func (q *Queries) InsertKey(ctx context.Context, p query.InsertKeyParams) (int64, error) {
 	return q.statements.own.InsertKey(ctx, q.conn, OwnInsertKeyParams{
 		ID: p.ID, Endpoint: p.Endpoint, Fingerprint: p.Fingerprint, Response: p.Response,
-		TtlUs: p.TtlUs,
+		TtlUs: p.TtlUs, IsCopy: convert.BoolToInt64(p.IsCopy),
 	})
 }
 
 func (s *Statements) InsertKey(p query.InsertKeyParams) query.Statement {
 	return query.Bind(
 		s.insertKey, p.ID, p.Endpoint, p.Fingerprint, p.Response, p.TtlUs,
+		convert.BoolToInt64(p.IsCopy),
 	)
 }
 
 const insertKey = `-- name: InsertKey :execrows
-INSERT INTO "zqkeys_idempotency_key" (id, endpoint, fingerprint, response, expires_at)
-VALUES (?1, ?2, ?3, ?4, CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?5 AS INTEGER))
+INSERT INTO "zqkeys_idempotency_key" (id, endpoint, fingerprint, response, expires_at, is_copy)
+VALUES (?1, ?2, ?3, ?4, CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?5 AS INTEGER), ?6)
 ON CONFLICT DO NOTHING
 `
 
@@ -86,12 +87,15 @@ func (q *Queries) ReadKey(ctx context.Context, id []byte) ([]*query.ReadKeyRow, 
 		Fingerprint []byte
 		Response    []byte
 		Live        int64
+		IsCopy      int64
 	}
-	columns := []any{&c.Fingerprint, &c.Response, &c.Live}
+	columns := []any{
+		&c.Fingerprint, &c.Response, &c.Live, &c.IsCopy,
+	}
 	return query.Many(ctx, q.conn, q.statements.ReadKey(id), columns, func() *query.ReadKeyRow {
 		return &query.ReadKeyRow{
 			Fingerprint: c.Fingerprint, Response: c.Response,
-			Live: convert.BoolFromInt64(c.Live),
+			Live: convert.BoolFromInt64(c.Live), IsCopy: convert.BoolFromInt64(c.IsCopy),
 		}
 	})
 }
@@ -101,7 +105,7 @@ func (s *Statements) ReadKey(id []byte) query.Statement {
 }
 
 const readKey = `-- name: ReadKey :many
-SELECT k.fingerprint, k.response, CAST(k.expires_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS INTEGER) AS live
+SELECT k.fingerprint, k.response, CAST(k.expires_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS INTEGER) AS live, k.is_copy
 FROM "zqkeys_idempotency_key" k WHERE k.id = ?1
 `
 

@@ -101,4 +101,5 @@ type OwnInsertKeyParams struct {
 	Fingerprint []byte
 	Response    []byte
 	TtlUs       int64
+	IsCopy      int64
 }

@@ -38,6 +38,6 @@ WHERE EXISTS (SELECT 1 FROM "outbox_meta" m WHERE m.service = CAST(@service AS T
 ON CONFLICT DO NOTHING;
 
 -- name: InsertKey :execrows
-INSERT INTO "idempotency_key" (id, endpoint, fingerprint, response, expires_at)
-VALUES (@id, @endpoint, @fingerprint, @response, CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(@ttl_us AS INTEGER))
+INSERT INTO "idempotency_key" (id, endpoint, fingerprint, response, expires_at, is_copy)
+VALUES (@id, @endpoint, @fingerprint, @response, CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(@ttl_us AS INTEGER), @is_copy)
 ON CONFLICT DO NOTHING;

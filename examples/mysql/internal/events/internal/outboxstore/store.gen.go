@@ -34,7 +34,7 @@ var catalogue = mysqlstore.NewCatalogue(store.Settings{
 			{Feature: "outbox", Version: 3},
 			{Feature: "inbox", Version: 4},
 			{Feature: "retention", Version: 1},
-			{Feature: "idempotency", Version: 1},
+			{Feature: "idempotency", Version: 2},
 		},
 		Indexes: []string{
 			`outbox.outbox_retry`, `outbox_delayed.outbox_delayed_due`,

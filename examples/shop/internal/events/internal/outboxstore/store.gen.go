@@ -36,7 +36,7 @@ var catalogue = sqlitestore.NewCatalogue(store.Settings{
 			{Feature: "outbox", Version: 4},
 			{Feature: "inbox", Version: 5},
 			{Feature: "jobs", Version: 4},
-			{Feature: "idempotency", Version: 1},
+			{Feature: "idempotency", Version: 2},
 		},
 		Indexes: []string{
 			`outbox_retry`, `outbox_causation`, `outbox_delayed_due`, `outbox_dead_order`,

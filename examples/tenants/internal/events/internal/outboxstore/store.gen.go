@@ -38,7 +38,7 @@ var catalogue = pgstore.NewCatalogue(store.Settings{
 			{Feature: "outbox", Version: 6},
 			{Feature: "inbox", Version: 5},
 			{Feature: "jobs", Version: 4},
-			{Feature: "idempotency", Version: 1},
+			{Feature: "idempotency", Version: 2},
 		},
 		Names: []string{
 			`"idempotency_key"`, `"inbox"`, `"inbox_attempt"`, `"inbox_backoff"`, `"inbox_dead"`,
