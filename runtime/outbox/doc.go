@@ -34,9 +34,10 @@
 //   - At-least-once delivery. An event is retried until the broker acknowledges it or it becomes a
 //     dead letter, which an operator can replay. A crash loses no events, but may cause some to be
 //     published again with the same id.
-//   - Ordering per key. Events with the same key are published in the order in which their
-//     transactions committed, and wait while an earlier one is retried. A relay that stalls past
-//     its lease can duplicate an event, but never loses one.
+//   - Ordering per key. A tenant's events with the same key are published in the order in which
+//     their transactions committed. They wait while an earlier one of their topic is retried, but
+//     pass a failure in another topic. A relay that stalls past its lease can duplicate an event,
+//     but never loses one.
 //
 // [runnable examples]: https://pkg.go.dev/github.com/outboxgen/outboxgen/examples/shop
 package outbox
@@ -89,10 +90,14 @@ package outbox
 //
 // # Held keys
 //
-// Only the first event of a lane is published at a time. If the broker refuses it, its key is held:
-// later events are dropped from memory and skipped by reads. When the key resumes, its rows are
+// Only the first event of a lane is published at a time. If the broker refuses it, the lane is held:
+// later events are dropped from memory and skipped by reads. When the lane resumes, its rows are
 // read by key. When many keys resume, the relay rewinds, and reads its shards from the start in one
 // pass. That avoids an index on keys, which would slow every enqueue.
+//
+// A key has a lane for each tenant and topic, and the ledger's related.go keeps the order between
+// them. The policy word scope=HEADER says that a row's key belongs to the tenant in that header. A
+// row without the word, as release 0.9 writes it, is ordered with every tenant's.
 //
 // A dead letter that holds its key stays in the outbox with an infinite available_at, so every
 // relay holds the key by the ordinary rule for retries. An event's settings are stored in its

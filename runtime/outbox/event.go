@@ -19,7 +19,7 @@ const (
 	// OrderingNone publishes events in any order. A key only selects the broker's partition.
 	OrderingNone Ordering = iota
 	// OrderingKey publishes the events of one key in the order in which they were committed. While
-	// one is retried its successors wait; once it is a dead letter they are published.
+	// one is retried its successors in its topic wait; once it is a dead letter they are published.
 	OrderingKey
 	// OrderingStrict is like OrderingKey, but a dead letter also blocks its key until an operator
 	// replays or discards it. It is the catalogue's default for an event with a key.

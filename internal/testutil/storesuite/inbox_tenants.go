@@ -144,7 +144,7 @@ func (c *consuming[Tx]) testBackoffOfEachTenant() {
 		c.retry(m)
 		w.expect("")
 	}
-	c.equal("attempts", strings.Join(attempts, " "), "south1 south2 north1 south3 north2")
+	c.equal("attempts", strings.Join(attempts, " "), "south2 south3 north2 south4 north3")
 }
 
 func (c *consuming[Tx]) testTopicsOfOneQueue() {

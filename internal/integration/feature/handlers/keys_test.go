@@ -41,37 +41,37 @@ func TestProducersOfEqualKeysDoNotDeadlock(t *testing.T) {
 	})
 }
 
-// step is a job with a key. One whose name starts with "bad" dies.
-type step struct {
+// move is a job with a key. One whose name starts with "bad" dies.
+type move struct {
 	Name string `json:"name"`
 	kind *jobs.Type
 }
 
-func (s step) OutboxJob() jobs.Spec {
+func (s move) OutboxJob() jobs.Spec {
 	return jobs.Spec{Type: cmp.Or(s.kind, &jobs.Type{}), Key: "42", Unique: []string{s.Name}}
 }
 
-// steps is a queue whose jobs all have one key.
-type steps struct {
+// moves is a queue whose jobs all have one key.
+type moves struct {
 	*world
 	kind *jobs.Type
 	ran  []string
 }
 
-func newSteps(w *world) *steps {
+func newMoves(w *world) *moves {
 	name := uuid.NewString()[:8]
-	return &steps{world: w, kind: &jobs.Type{
-		Name: name, Version: 1, Queue: name, Args: step{}, Keyed: true,
+	return &moves{world: w, kind: &jobs.Type{
+		Name: name, Version: 1, Queue: name, Args: move{}, Keyed: true,
 		Propagate: []string{"tenant"}, Scope: byTenant,
 	}}
 }
 
 // add enqueues jobs, each of which is written as TENANT:NAME.
-func (s *steps) add(all ...string) (last jobs.Ref) {
+func (s *moves) add(all ...string) (last jobs.Ref) {
 	for _, text := range all {
 		tenant, name, _ := strings.Cut(text, ":")
 		s.as(tenant, func(t tx) (err error) {
-			last, err = jobs.Enqueue(t, s.jobs, t.raw, step{name, s.kind})
+			last, err = jobs.Enqueue(t, s.jobs, t.raw, move{name, s.kind})
 			return err
 		})
 	}
@@ -79,11 +79,11 @@ func (s *steps) add(all ...string) (last jobs.Ref) {
 }
 
 // wantRun runs the jobs that may start, and compares their names.
-func (s *steps) wantRun(want string) {
+func (s *moves) wantRun(want string) {
 	s.Helper()
 	s.ran = nil
 	run := func(_ context.Context, _ any, _ jobs.Info, args jobs.Args) (any, error) {
-		name := args.(step).Name
+		name := args.(move).Name
 		if s.ran = append(s.ran, name); strings.HasPrefix(name, "bad") {
 			return nil, outbox.Permanent(errRefused)
 		}
@@ -94,13 +94,13 @@ func (s *steps) wantRun(want string) {
 	s.want("the jobs that ran", strings.Join(s.ran, " "), want)
 }
 
-func (s *steps) discard(dead jobs.Ref) {
+func (s *moves) discard(dead jobs.Ref) {
 	_, err := jobs.OperatorOf(s.jobs).Discard(s.Context(), dead.ID)
 	must(s.T, err)
 }
 
 func deadJobOfATenant(w *world) {
-	s := newSteps(w)
+	s := newMoves(w)
 	north := s.add("north:bad")
 	s.add("north:n1", "north:n2")
 	s.wantRun("bad")
@@ -117,7 +117,7 @@ func deadJobOfATenant(w *world) {
 }
 
 func jobOfAllTenants(w *world) {
-	s := newSteps(w)
+	s := newMoves(w)
 	dead := s.add(":bad")
 	north := s.add("north:bad2")
 	s.add("north:n", "south:s1", ":all", "south:s2")
@@ -129,7 +129,7 @@ func jobOfAllTenants(w *world) {
 }
 
 func sharedJobKey(w *world) {
-	s := newSteps(w)
+	s := newMoves(w)
 	s.kind.SharedKey = true
 	dead := s.add("north:bad")
 	s.add("south:s", "north:n")
@@ -140,7 +140,7 @@ func sharedJobKey(w *world) {
 
 // blockedByAnyTenant has a job that a runner of release 0.9 has blocked behind another tenant's.
 func blockedByAnyTenant(w *world) {
-	s := newSteps(w)
+	s := newMoves(w)
 	s.add("north:n", "south:s")
 	w.exec(fmt.Sprintf("UPDATE job SET state = 'blocked' WHERE queue = '%s' AND key_tenant = 'south'",
 		s.kind.Queue))
@@ -148,7 +148,7 @@ func blockedByAnyTenant(w *world) {
 }
 
 func twinsOfATenant(w *world) {
-	s := newSteps(w)
+	s := newMoves(w)
 	s.kind.Unique = "pending"
 	s.add("north:grant", "south:revoke")
 	w.want("a duplicate behind another tenant's job", s.add("north:grant").Duplicate, true)
@@ -157,11 +157,11 @@ func twinsOfATenant(w *world) {
 }
 
 func replacedJobOfATenant(w *world) {
-	s := newSteps(w)
+	s := newMoves(w)
 	s.add("north:bad")
 	old := s.add("south:old")
 	w.as("", func(t tx) error {
-		_, err := jobs.ReplaceTx(t, w.jobs, t.raw, jobs.ByID(old.ID), step{"new", s.kind})
+		_, err := jobs.ReplaceTx(t, w.jobs, t.raw, jobs.ByID(old.ID), move{"new", s.kind})
 		return err
 	})
 	s.wantRun("bad new")
@@ -171,13 +171,13 @@ func replacedJobOfATenant(w *world) {
 // enqueue for the same keys.
 func contendingProducers(w *world) {
 	const writers, transactions = 4, 15
-	s := newSteps(w)
+	s := newMoves(w)
 	var fresh atomic.Int32
 	event := func(key int) handler {
 		return func(t tx) error { return w.emitFor(t, uuid.UUID{byte(key), byte(key >> 8)}, 1) }
 	}
 	job := func(t tx) error {
-		_, err := jobs.Enqueue(t, w.jobs, t.raw, step{"job", s.kind})
+		_, err := jobs.Enqueue(t, w.jobs, t.raw, move{"job", s.kind})
 		return err
 	}
 	producers := map[string]func() []handler{

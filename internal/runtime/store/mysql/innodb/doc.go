@@ -25,13 +25,24 @@
 //
 // # The order of a key
 //
-// These servers run nothing at a commit, so a row cannot be renumbered then, as on PostgreSQL. An
-// enqueue instead locks a row of outbox_key for each key, and the next enqueuer of that key takes
-// its seq only after this transaction has ended. The lock is a statement of its own, because the
-// INSERT is timed, and because an INSERT of several rows reserves its seqs before any trigger runs.
+// These servers run nothing at a commit, so the store orders a key with rows of outbox_key, which a
+// transaction locks until it ends. A lock is a statement of its own, because the INSERT of events is
+// timed, and because an INSERT of several rows reserves its seqs before any trigger runs.
+//
+// If the store sees the commit, it takes all locks just before it, in one order, so they add no
+// deadlock:
+//
+//  1. An enqueue inserts its rows at once. Savepoints, implicit commits and the transaction's own
+//     reads therefore treat them like any other write, even on a connection that is not watched.
+//  2. The statement that locks the keys also stores the transaction's last seq in each, and reports
+//     whether a key had a seq above the transaction's first one.
+//  3. Only then has another transaction overtaken the rows, and renumber gives them new seqs.
+//
+// Any other transaction locks a key before it inserts, and so needs no new seqs. It stores the
+// highest possible seq in the key, which makes the next writer of the first kind renumber.
 //
 // The rows stay after the commit. Deleting one in the same transaction costs more, and deadlocks
-// the enqueuers that wait for it. Relays and job runners delete rows when there are many.
+// the enqueuers that wait for it. Relays and job runners delete unused rows when there are many.
 //
 // # Locks
 //
