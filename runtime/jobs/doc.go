@@ -75,8 +75,8 @@ package jobs
 // it searches the next 4,000 jobs of the backlog for those that have no key.
 //
 // The jobs of a key run in the order of their seqs, which is that of their commits. PostgreSQL and
-// MySQL can give a job a new seq at the commit, so an enqueuer must not store the seq of its own job
-// anywhere.
+// MySQL can give a job a new seq at the commit, so an enqueuer must not store the seq of its own
+// job anywhere.
 //
 // Two jobs of a key are ordered only if their columns key_tenant overlap; see package ordering. The
 // index of keys lacks that column, so a search passes over the other tenants' jobs of the key.
@@ -128,9 +128,9 @@ package jobs
 // the index of due jobs finds it, and no runner claims it. Before each claim, a runner merges
 // standbys into their holder or admits them; a finishing job merges its own. The duplicate of a
 // pending job leaves an unlisted standby, a shadow, which runs if the holder started before it
-// committed. So does the duplicate of an unfinished job with a key, if it gets its place only at the
-// commit, because another job can still come between the two until then. rule.covers decides for
-// both enqueuers and runners.
+// committed. So does the duplicate of an unfinished job with a key, if it gets its place only at
+// the commit, because another job can still come between the two until then. rule.covers decides
+// for both enqueuers and runners.
 //
 // Above READ COMMITTED, an enqueue checks on a spare connection of the store's pool. Without one,
 // and in a handler's Enqueue methods, it cannot tell whether an unfinished twin still counts, so it

@@ -10,8 +10,8 @@ import (
 )
 
 // lockKeys keeps the jobs of each key in the order of their commits, on an engine that needs a lock
-// for that. It must precede the search for a twin, whose result depends on the key's last job, and on
-// whether the lock is left to the commit.
+// for that. It must precede the search for a twin, whose result depends on the key's last job, and
+// on whether the lock is left to the commit.
 func (c caller) lockKeys(ctx context.Context, drafts ...*draft) error {
 	var keys []ordering.Key
 	for _, d := range drafts {

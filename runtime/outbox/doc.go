@@ -90,10 +90,10 @@ package outbox
 //
 // # Held keys
 //
-// Only the first event of a lane is published at a time. If the broker refuses it, the lane is held:
-// later events are dropped from memory and skipped by reads. When the lane resumes, its rows are
-// read by key. When many keys resume, the relay rewinds, and reads its shards from the start in one
-// pass. That avoids an index on keys, which would slow every enqueue.
+// Only the first event of a lane is published at a time. If the broker refuses it, the lane is
+// held: later events are dropped from memory and skipped by reads. When the lane resumes, its rows
+// are read by key. When many keys resume, the relay rewinds, and reads its shards from the start in
+// one pass. That avoids an index on keys, which would slow every enqueue.
 //
 // A key has a lane for each tenant and topic, and the ledger's related.go keeps the order between
 // them. The policy word scope=HEADER says that a row's key belongs to the tenant in that header. A

@@ -52,7 +52,8 @@ func (p publication) CheckOvertaking(ctx context.Context) error {
 // findEarlierCopy returns the topic of a consumer's copy that the event must follow, or "".
 func (p publication) findEarlierCopy(ctx context.Context, consumer string) (string, error) {
 	key := p.item.Order()
-	key.Topic, key.Text = relayed.CopyTopic(key.Topic, consumer), relayed.CopyKey(key.Text, consumer)
+	key.Topic = relayed.CopyTopic(key.Topic, consumer)
+	key.Text = relayed.CopyKey(key.Text, consumer)
 	follows := func(i eventstore.Item) bool { return i.Order().IsOrderedWith(key) }
 
 	read := eventstore.KeyRead{Shard: p.item.Shard, Key: key.Text, To: math.MaxInt64, Limit: 1}

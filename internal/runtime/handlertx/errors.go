@@ -99,7 +99,7 @@ func IsDenied(err error) bool {
 		strings.Contains(err.Error(), "Error 1142"))
 }
 
-// ErrKeyLocked is wrapped by the error of a transaction that gave up waiting for the store's lock of
-// an ordering key. The work is not to blame for that, so it uses no attempt.
+// ErrKeyLocked is wrapped by the error of a transaction that gave up waiting for the store's lock
+// of an ordering key. The work is not to blame for that, so it uses no attempt.
 var ErrKeyLocked = errors.New(
 	"outbox: gave up waiting for another transaction that has enqueued work with the same key")

@@ -66,7 +66,7 @@ func (c *consuming[Tx]) testTenantsOfAHold() {
 	c.equal("stored messages", len(c.stored(inboxstore.StateAny)), 0)
 }
 
-func (c *consuming[Tx]) testMessagesWithoutATenant() {
+func (c *consuming[Tx]) testNoTenant() {
 	w := c.waiter(withTenants(inbox.Config{}), inbox.RetryConfig{})
 	north := of("north", "bad")
 	w.deliver(1, north)
@@ -90,7 +90,7 @@ func (c *consuming[Tx]) testMessagesWithoutATenant() {
 	w.expect("bad s")
 }
 
-func (c *consuming[Tx]) testEarlierReleaseBesideTenants() {
+func (c *consuming[Tx]) testEarlierRelease() {
 	w := c.waiter(withTenants(inbox.Config{}), inbox.RetryConfig{})
 	w.deliver(1, of("north", "bad"))
 	w.deliver(1, of("south", "bad"))
@@ -102,7 +102,7 @@ func (c *consuming[Tx]) testEarlierReleaseBesideTenants() {
 	earlier.expect("bad bad s")
 }
 
-func (c *consuming[Tx]) testOperatorsFreeOneTenant() {
+func (c *consuming[Tx]) testFreeingOneTenant() {
 	ctx, store := c.Context(), parts.Of(c.InboxHarness.Store).Inbox
 	w := c.waiter(withTenants(holdingConfig), inbox.RetryConfig{})
 	dead := map[string]*outbox.Message{}

@@ -154,8 +154,8 @@ func TestAKeyFollowsItsCommitsAcrossTopics(t *testing.T) {
 			w.enqueueIn(tx, thing(order.EventKey(), 1))
 			w.must(transact(w, func(rival *sql.Tx) { w.enqueueIn(rival, order) }))
 		}))
-		w.equal("the topic of the last event",
-			w.count("(SELECT topic FROM outbox ORDER BY seq DESC LIMIT 1) o WHERE topic = 'things'"), 1)
+		const last = "(SELECT topic FROM outbox ORDER BY seq DESC LIMIT 1) AS last"
+		w.equal("the last event is the thing", w.count(last+" WHERE topic = 'things'"), 1)
 	})
 }
 
@@ -173,7 +173,8 @@ func TestAnUnseenWriterLocksOnlyItsOwnTopic(t *testing.T) {
 
 func TestAStatementThatCommitsPlacesTheEventsOnAWatchedPool(t *testing.T) {
 	t.Parallel()
-	for _, statement := range []string{"COMMIT", "/* c */ truncate table effects", "DROP TABLE effects"} {
+	statements := []string{"COMMIT", "/* c */ truncate table effects", "DROP TABLE effects"}
+	for _, statement := range statements {
 		w := newWorld(t).throughWatch()
 		w.exec("CREATE TABLE effects (n int)")
 		tx := w.begin(thing("a", 2))

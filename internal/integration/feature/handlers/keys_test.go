@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -37,7 +36,7 @@ func TestKeysOfJobsBelongToTheirTenant(t *testing.T) {
 func TestProducersOfEqualKeysDoNotDeadlock(t *testing.T) {
 	runTable(t, []row{
 		{name: "beside consumers", kinds: "consumer", families: "mysql", run: contendingProducers},
-		{name: "a wait for a lock is free", kinds: "consumer", families: "mysql", run: waitsForAKey},
+		{name: "a wait is free", kinds: "consumer", families: "mysql", run: waitsForAKey},
 	})
 }
 
@@ -142,8 +141,8 @@ func sharedJobKey(w *world) {
 func blockedByAnyTenant(w *world) {
 	s := newMoves(w)
 	s.add("north:n", "south:s")
-	w.exec(fmt.Sprintf("UPDATE job SET state = 'blocked' WHERE queue = '%s' AND key_tenant = 'south'",
-		s.kind.Queue))
+	w.exec("UPDATE job SET state = 'blocked' WHERE key_tenant = 'south' AND " +
+		"queue = '" + s.kind.Queue + "'")
 	s.wantRun("n s")
 }
 
@@ -186,7 +185,9 @@ func contendingProducers(w *world) {
 			return []handler{event(1), event(2), event(3), event(4), event(5)}
 		},
 		"an event and a job": func() []handler { return []handler{event(1), job} },
-		"around an update":   func() []handler { return []handler{event(1), job, sends(lockFirst)} },
+		"around an update": func() []handler {
+			return []handler{event(1), job, sends(lockFirst)}
+		},
 		"rollbacks of new keys": func() []handler {
 			return []handler{event(100 + int(fresh.Add(1))/writers)}
 		},

@@ -112,7 +112,8 @@ func (l *ledger) writeAtRandom(r *rand.Rand, account, value int) {
 		return
 	}
 
-	// A writer on an unwatched pool locks the key at its enqueue, and so can deadlock with any other.
+	// A writer on an unwatched pool locks the key at its enqueue, and so can deadlock with any
+	// other.
 	isDeadlock := l.driver == "mysql" && strings.Contains(err.Error(), "Error 1213")
 	if !isDeadlock {
 		l.want("the transaction's error", err, errRefused)

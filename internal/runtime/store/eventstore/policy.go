@@ -18,8 +18,8 @@ type Policy struct {
 	Strict bool
 	// Unordered means that the key only selects the broker's partition.
 	Unordered bool
-	// Scope names the header with the tenant to whom the key belongs. It is empty if the key belongs
-	// to all tenants, and for the events of release 0.9.
+	// Scope names the header with the tenant to whom the key belongs. It is empty if the key
+	// belongs to all tenants, and for the events of release 0.9.
 	Scope string
 	// MaxAttempts is the number of rejections after which the relay gives up, or -1 for no limit.
 	MaxAttempts int32

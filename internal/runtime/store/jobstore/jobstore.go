@@ -96,9 +96,9 @@ type Statements interface {
 	Candidates(ctx context.Context, c Claim) ([]Candidate, error)
 	// Start claims candidates.
 	Start(ctx context.Context, c Claim, seqs []int64) ([]Claimed, error)
-	// Heads returns the blocked jobs that may have been waiting for the given ones, and that nothing
-	// holds back now. A job is held back if one that it is ordered with is running, or if an earlier
-	// one is ready, blocked or has a Hold in force.
+	// Heads returns the blocked jobs that may have been waiting for the given ones, and that
+	// nothing holds back now. A job is held back if one that it is ordered with is running, or if
+	// an earlier one is ready, blocked or has a Hold in force.
 	Heads(ctx context.Context, queue string, after []Ref) ([]Ref, error)
 	// Due returns jobs whose AvailableAt is at most s.Ahead from now.
 	Due(ctx context.Context, s Scan) ([]Ref, error)

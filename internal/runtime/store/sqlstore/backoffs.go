@@ -32,10 +32,11 @@ func (s inbox) ReadBackoffs(
 func (s inbox) SaveBackoff(
 	ctx context.Context, tx any, h consumerstore.Hold, b consumerstore.Backoff,
 ) error {
-	return s.failed("inbox: save a backoff", s.engine.In(tx).SaveBackoff(ctx, query.SaveBackoffParams{
+	err := s.engine.In(tx).SaveBackoff(ctx, query.SaveBackoffParams{
 		Head: b.Head, Consumer: h.Consumer, Hold: h.ID, Failures: b.Failures,
 		DelayUs: b.Remaining.Microseconds(),
-	}))
+	})
+	return s.failed("inbox: save a backoff", err)
 }
 
 // hurry makes messages due that are first in their hold or have a backoff, and returns how many.

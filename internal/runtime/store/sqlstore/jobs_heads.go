@@ -12,8 +12,8 @@ import (
 )
 
 // Heads implements jobstore.Statements. One statement finds the first blocked job of each key,
-// whoever its tenant is, because a runner of release 0.9 blocks a job behind any tenant's. A further
-// statement is needed only if that job may hide those of another tenant.
+// whoever its tenant is, because a runner of release 0.9 blocks a job behind any tenant's. A
+// further statement is needed only if that job may hide those of another tenant.
 func (q JobStatements) Heads(
 	ctx context.Context, queue string, after []jobstore.Ref,
 ) (heads []jobstore.Ref, _ error) {

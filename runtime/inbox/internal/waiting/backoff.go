@@ -19,8 +19,8 @@ import (
 // which the claims of release 0.9 look for. Such a hold is split: a failure postpones only the
 // messages that are ordered with it.
 //
-//   - Each message that has failed has a backoff of its own. A page leaves out the messages that wait
-//     behind a backoff, and the hold is due when the first of its messages is.
+//   - Each message that has failed has a backoff of its own. A page leaves out the messages that
+//     wait behind a backoff, and the hold is due when the first of its messages is.
 //   - A delivery whose claim meets the hold may pass it, if no waiting message is ordered with it.
 
 // isSplit reports whether a hold can have messages that are not ordered with each other.

@@ -149,8 +149,8 @@ func (m *model) crash(t *rapid.T) {
 	m.fresh(rapid.Bool().Draw(t, "suspect"))
 }
 
-// finishAllButHeld lets the relay work while the dead letters stay. Only the events that are ordered
-// behind one of them may remain.
+// finishAllButHeld lets the relay work while the dead letters stay. Only the events that are
+// ordered behind one of them may remain.
 func (m *model) finishAllButHeld(t *rapid.T) {
 	firstFree := func() *modelRow {
 		for n, r := range m.rows {

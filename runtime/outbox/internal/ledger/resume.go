@@ -25,7 +25,8 @@ type Resumption struct {
 	Bytes int     // limit of the payloads that come with the read of each key
 	lanes []*lane // for which the keys are read
 
-	// joined has, for each of those lanes, all lanes of its key whose skipped events the read covers.
+	// joined has, for each of those lanes, all lanes of its key whose skipped events the read
+	// covers.
 	joined map[*lane][]*lane
 	// known has the events that were in flight, since they may be settled before the read returns.
 	known map[int64]bool
@@ -148,8 +149,8 @@ type keyResult struct {
 	known map[int64]bool
 }
 
-// resumeLanes forgets what some lanes of a key have skipped, and accepts the events of that key as a
-// read of its shard would.
+// resumeLanes forgets what some lanes of a key have skipped, and accepts the events of that key as
+// a read of its shard would.
 func (l *Ledger) resumeLanes(lanes []*lane, r keyResult, charged map[int64]bool, now time.Time) {
 	s, nexts := lanes[0].shard, make([]int64, len(lanes))
 	for n, lane := range lanes {

@@ -26,8 +26,8 @@
 // # The order of a key
 //
 // These servers run nothing at a commit, so the store orders a key with rows of outbox_key, which a
-// transaction locks until it ends. A lock is a statement of its own, because the INSERT of events is
-// timed, and because an INSERT of several rows reserves its seqs before any trigger runs.
+// transaction locks until it ends. A lock is a statement of its own, because the INSERT of events
+// is timed, and because an INSERT of several rows reserves its seqs before any trigger runs.
 //
 // If the store sees the commit, it takes all locks just before it, in one order, so they add no
 // deadlock:

@@ -34,7 +34,8 @@ type orderedTable struct {
 }
 
 // hashes returns the two locks of a key. Every writer takes the first. A writer that locks at its
-// commit also takes the second, which keeps the order across tenants and, for events, across topics.
+// commit also takes the second, which keeps the order across tenants and, for events, across
+// topics.
 func (t orderedTable) hashes(k ordering.Key) (own, shared keyHash) {
 	if t.hasJobs {
 		return hashKey("job", k.Tenant, k.Topic, k.Text), hashKey("jobs", k.Topic, k.Text)
@@ -42,8 +43,8 @@ func (t orderedTable) hashes(k ordering.Key) (own, shared keyHash) {
 	return hashKey("event", k.Tenant, k.Topic, k.Text), hashKey("events", k.Text)
 }
 
-// OrderEvents must precede the INSERT of events with the given keys. Their seqs then follow those of
-// every writer of the keys that commits earlier.
+// OrderEvents must precede the INSERT of events with the given keys. Their seqs then follow those
+// of every writer of the keys that commits earlier.
 func (s *Server) OrderEvents(ctx context.Context, conn Querier, keys []ordering.Key) error {
 	return s.order(ctx, conn, orderedTable{name: s.prefix + "outbox"}, keys)
 }
@@ -69,8 +70,11 @@ func (s *Server) PlacesJobsAtCommit(conn Querier) bool {
 }
 
 // order leaves the locks to the commit if the store will see it, and otherwise takes them now. It
-// does not remember the latter for the next call, because a rollback to a savepoint can release them.
-func (s *Server) order(ctx context.Context, conn Querier, t orderedTable, keys []ordering.Key) error {
+// does not remember the latter for the next call, because a rollback to a savepoint can release
+// them.
+func (s *Server) order(
+	ctx context.Context, conn Querier, t orderedTable, keys []ordering.Key,
+) error {
 	if len(keys) == 0 {
 		return nil
 	}

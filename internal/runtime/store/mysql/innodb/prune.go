@@ -14,9 +14,9 @@ const (
 	keptKeyLocks = 100_000
 	// prunedKeyLocks is how many rows one transaction of PruneKeyLocks deletes.
 	prunedKeyLocks = 1000
-	// A row stays for unusedKeyLocks after its last use, because a transaction that has not locked it
-	// yet may need its place. One that has been open for trustedKeyLocks does not rely on that. The
-	// difference allows for a writer that waits for the lock, and for a step of the clock.
+	// A row stays for unusedKeyLocks after its last use, because a transaction that has not locked
+	// it yet may need its place. One that has been open for trustedKeyLocks does not rely on that.
+	// The difference allows for a writer that waits for the lock, and for a step of the clock.
 	unusedKeyLocks, trustedKeyLocks = 5 * time.Minute, time.Minute
 )
 

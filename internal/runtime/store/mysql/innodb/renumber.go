@@ -58,9 +58,11 @@ func (t orderedTable) insertPlaceholders(rows []insertedRow) string {
 	columns := "(shard, id, type, version, topic, `key`, payload, content_type, policy)"
 	row := "(0, X'%x', 'placeholder', 1, 'placeholder', '', '', '', 'discarded')"
 	if t.hasJobs {
-		columns, row = "(id, version, queue, type, payload, state)", "(X'%x', 1, '', '', '', 'done')"
+		columns = "(id, version, queue, type, payload, state)"
+		row = "(X'%x', 1, '', '', '', 'done')"
 	}
-	values := convert.Map(rows, func(r insertedRow) string { return fmt.Sprintf(row, justAbove(r.id)) })
+	values := convert.Map(rows,
+		func(r insertedRow) string { return fmt.Sprintf(row, justAbove(r.id)) })
 	return fmt.Sprintf("INSERT INTO `%s` %s VALUES %s", t.name, columns, strings.Join(values, ", "))
 }
 
