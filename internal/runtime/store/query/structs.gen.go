@@ -390,6 +390,7 @@ type FindEventsRow struct {
 	Waits       bool // only on PostgreSQL
 	NextAt      time.Time
 	Blocking    bool
+	Policy      string
 	Place       int64 // only on MySQL
 	OutboxSeq   int64 // only on MySQL and SQLite
 }

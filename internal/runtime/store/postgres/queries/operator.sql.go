@@ -931,11 +931,12 @@ func (q *Queries) FindEvents(ctx context.Context, p query.FindEventsParams) ([]*
 		Waits       bool
 		NextAt      time.Time
 		Blocking    bool
+		Policy      string
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Replays,
-		&c.LastError, &c.At, &c.CreatedAt, &c.Waits, &c.NextAt, &c.Blocking,
+		&c.LastError, &c.At, &c.CreatedAt, &c.Waits, &c.NextAt, &c.Blocking, &c.Policy,
 	}
 	return Many(ctx, q.conn, q.statements.FindEvents(p), columns, func() *query.FindEventsRow {
 		return &query.FindEventsRow{
@@ -946,6 +947,7 @@ func (q *Queries) FindEvents(ctx context.Context, p query.FindEventsParams) ([]*
 			Attempts: convert.IntFromInt32(c.Attempts),
 			Replays:  convert.IntFromInt32(c.Replays), LastError: c.LastError, At: c.At,
 			CreatedAt: c.CreatedAt, Waits: c.Waits, NextAt: c.NextAt, Blocking: c.Blocking,
+			Policy: c.Policy,
 		}
 	})
 }
@@ -972,12 +974,12 @@ const findEvents = `-- name: FindEvents :many
 SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, f.payload, f.size::bigint AS size, f.content_type, f.headers, f.causation_id,
        f.attempts::integer AS attempts, f.replays::integer AS replays, f.last_error::text AS last_error,
        f.at::timestamptz AS at, f.created_at::timestamptz AS created_at, f.waits::boolean AS waits, f.next_at::timestamptz AS next_at,
-       f.blocking::boolean AS blocking
+       f.blocking::boolean AS blocking, f.policy::text AS policy
 FROM (
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0) AS replays, e.last_error,
-            e.died_at AS at, e.created_at, false AS waits, e.died_at AS next_at, false AS blocking
+            e.died_at AS at, e.created_at, false AS waits, e.died_at AS next_at, false AS blocking, '' AS policy
      FROM "zqschema"."zqprefix_outbox_dead" e
      WHERE $2::text = 'dead' AND $3::text[] IS NULL AND (e.died_at, e.seq) > ($4::timestamptz, $5::bigint)
            AND e.died_at >= $6::timestamptz AND e.died_at < $7::timestamptz AND ($8::text = '' OR strpos(COALESCE(e.last_error, ''), $8::text) > 0)
@@ -991,7 +993,7 @@ FROM (
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), e.last_error,
-            e.died_at, e.created_at, false, e.died_at, false
+            e.died_at, e.created_at, false, e.died_at, false, ''
      FROM (SELECT id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, died_at, replays, policy FROM "zqschema"."zqprefix_outbox_dead" d WHERE d.id = ANY (($3::text[])::uuid[]) OFFSET 0) AS e
      WHERE $2::text = 'dead' AND (e.died_at, e.seq) > ($4::timestamptz, $5::bigint)
            AND e.died_at >= $6::timestamptz AND e.died_at < $7::timestamptz AND ($8::text = '' OR strpos(COALESCE(e.last_error, ''), $8::text) > 0)
@@ -1005,7 +1007,7 @@ FROM (
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''),
-            e.died_at, e.created_at, false, e.died_at, true
+            e.died_at, e.created_at, false, e.died_at, true, COALESCE(e.policy, '')
      FROM "zqschema"."zqprefix_outbox" e
      WHERE $2::text = 'dead' AND e.seq = ANY (ARRAY(SELECT b.seq FROM "zqschema"."zqprefix_outbox_shard" s CROSS JOIN LATERAL (
         SELECT p.seq, p.id FROM "zqschema"."zqprefix_outbox" p WHERE p.shard = s.shard AND p.available_at = 'infinity'
@@ -1022,7 +1024,7 @@ FROM (
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''),
-            e.created_at, e.created_at, COALESCE(e.available_at > now(), false), COALESCE(e.available_at, e.created_at), false
+            e.created_at, e.created_at, COALESCE(e.available_at > now(), false), COALESCE(e.available_at, e.created_at), false, COALESCE(e.policy, '')
      FROM "zqschema"."zqprefix_outbox" e
      WHERE $2::text = 'pending' AND e.seq > $5::bigint AND e.died_at IS NULL
            AND e.created_at >= $6::timestamptz AND e.created_at < $7::timestamptz AND ($8::text = '' OR strpos(COALESCE(e.last_error, ''), $8::text) > 0)
@@ -1035,7 +1037,7 @@ FROM (
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
-            e.content_type, e.headers, e.causation_id, 0, 0, '', e.due_at, e.due_at, true, e.due_at, false
+            e.content_type, e.headers, e.causation_id, 0, 0, '', e.due_at, e.due_at, true, e.due_at, false, ''
      FROM (SELECT d.number AS seq, d.xid, d.number, d.due_at, d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.policy FROM "zqschema"."zqprefix_outbox_delayed" d) AS e
      WHERE $2::text = 'delayed' AND (e.due_at, e.seq) > ($4::timestamptz, $5::bigint)
            AND e.due_at >= $6::timestamptz AND e.due_at < $7::timestamptz AND $8::text = '' AND $9::text = ''
@@ -1047,7 +1049,7 @@ FROM (
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
-            e.content_type, e.headers, e.causation_id, e.attempts, 0, '', e.sent_at, e.created_at, false, e.sent_at, false
+            e.content_type, e.headers, e.causation_id, e.attempts, 0, '', e.sent_at, e.created_at, false, e.sent_at, false, ''
      FROM "zqschema"."zqprefix_outbox_sent" e
      WHERE $2::text = 'published' AND (e.sent_at, e.seq) > ($4::timestamptz, $5::bigint)
            AND e.sent_at >= GREATEST($6::timestamptz, $4::timestamptz) AND e.sent_at < $7::timestamptz
@@ -1064,12 +1066,12 @@ const findEventsWithoutRetention = `-- name: FindEvents :many
 SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, f.payload, f.size::bigint AS size, f.content_type, f.headers, f.causation_id,
        f.attempts::integer AS attempts, f.replays::integer AS replays, f.last_error::text AS last_error,
        f.at::timestamptz AS at, f.created_at::timestamptz AS created_at, f.waits::boolean AS waits, f.next_at::timestamptz AS next_at,
-       f.blocking::boolean AS blocking
+       f.blocking::boolean AS blocking, f.policy::text AS policy
 FROM (
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0) AS replays, e.last_error,
-            e.died_at AS at, e.created_at, false AS waits, e.died_at AS next_at, false AS blocking
+            e.died_at AS at, e.created_at, false AS waits, e.died_at AS next_at, false AS blocking, '' AS policy
      FROM "zqschema"."zqprefix_outbox_dead" e
      WHERE $2::text = 'dead' AND $3::text[] IS NULL AND (e.died_at, e.seq) > ($4::timestamptz, $5::bigint)
            AND e.died_at >= $6::timestamptz AND e.died_at < $7::timestamptz AND ($8::text = '' OR strpos(COALESCE(e.last_error, ''), $8::text) > 0)
@@ -1083,7 +1085,7 @@ FROM (
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), e.last_error,
-            e.died_at, e.created_at, false, e.died_at, false
+            e.died_at, e.created_at, false, e.died_at, false, ''
      FROM (SELECT id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, died_at, replays, policy FROM "zqschema"."zqprefix_outbox_dead" d WHERE d.id = ANY (($3::text[])::uuid[]) OFFSET 0) AS e
      WHERE $2::text = 'dead' AND (e.died_at, e.seq) > ($4::timestamptz, $5::bigint)
            AND e.died_at >= $6::timestamptz AND e.died_at < $7::timestamptz AND ($8::text = '' OR strpos(COALESCE(e.last_error, ''), $8::text) > 0)
@@ -1097,7 +1099,7 @@ FROM (
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''),
-            e.died_at, e.created_at, false, e.died_at, true
+            e.died_at, e.created_at, false, e.died_at, true, COALESCE(e.policy, '')
      FROM "zqschema"."zqprefix_outbox" e
      WHERE $2::text = 'dead' AND e.seq = ANY (ARRAY(SELECT b.seq FROM "zqschema"."zqprefix_outbox_shard" s CROSS JOIN LATERAL (
         SELECT p.seq, p.id FROM "zqschema"."zqprefix_outbox" p WHERE p.shard = s.shard AND p.available_at = 'infinity'
@@ -1114,7 +1116,7 @@ FROM (
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''),
-            e.created_at, e.created_at, COALESCE(e.available_at > now(), false), COALESCE(e.available_at, e.created_at), false
+            e.created_at, e.created_at, COALESCE(e.available_at > now(), false), COALESCE(e.available_at, e.created_at), false, COALESCE(e.policy, '')
      FROM "zqschema"."zqprefix_outbox" e
      WHERE $2::text = 'pending' AND e.seq > $5::bigint AND e.died_at IS NULL
            AND e.created_at >= $6::timestamptz AND e.created_at < $7::timestamptz AND ($8::text = '' OR strpos(COALESCE(e.last_error, ''), $8::text) > 0)
@@ -1127,7 +1129,7 @@ FROM (
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
-            e.content_type, e.headers, e.causation_id, 0, 0, '', e.due_at, e.due_at, true, e.due_at, false
+            e.content_type, e.headers, e.causation_id, 0, 0, '', e.due_at, e.due_at, true, e.due_at, false, ''
      FROM (SELECT d.number AS seq, d.xid, d.number, d.due_at, d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.policy FROM "zqschema"."zqprefix_outbox_delayed" d) AS e
      WHERE $2::text = 'delayed' AND (e.due_at, e.seq) > ($4::timestamptz, $5::bigint)
            AND e.due_at >= $6::timestamptz AND e.due_at < $7::timestamptz AND $8::text = '' AND $9::text = ''

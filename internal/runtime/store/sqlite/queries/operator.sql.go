@@ -363,11 +363,13 @@ func (q *Queries) FindEvents(ctx context.Context, p query.FindEventsParams) ([]*
 		NextAt      int64
 		Blocking    int64
 		OutboxSeq   int64
+		Policy      string
 	}
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Replays,
 		&c.LastError, &c.At, &c.CreatedAt, &c.NextAt, &c.Blocking, &c.OutboxSeq,
+		&c.Policy,
 	}
 	return query.Many(ctx, q.conn, q.statements.FindEvents(p), columns, func() *query.FindEventsRow {
 		return &query.FindEventsRow{
@@ -381,6 +383,7 @@ func (q *Queries) FindEvents(ctx context.Context, p query.FindEventsParams) ([]*
 			At: convert.TimeFromInt64(c.At), CreatedAt: convert.TimeFromInt64(c.CreatedAt),
 			NextAt:   convert.TimeFromInt64(c.NextAt),
 			Blocking: convert.BoolFromInt64(c.Blocking), OutboxSeq: c.OutboxSeq,
+			Policy: c.Policy,
 		}
 	})
 }
@@ -409,14 +412,14 @@ const findEvents = `-- name: FindEvents :many
 SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, CAST(f.size AS INTEGER) AS size, f.content_type, f.headers, f.causation_id,
        CAST(f.attempts AS INTEGER) AS attempts, CAST(f.replays AS INTEGER) AS replays, CAST(f.last_error AS TEXT) AS last_error,
        CAST(f.at AS INTEGER) AS at, CAST(f.created_at AS INTEGER) AS created_at, CAST(f.next_at AS INTEGER) AS next_at,
-       CAST(f.blocking AS INTEGER) AS blocking, CAST(f.outbox_seq AS INTEGER) AS outbox_seq
+       CAST(f.blocking AS INTEGER) AS blocking, CAST(f.outbox_seq AS INTEGER) AS outbox_seq, CAST(f.policy AS TEXT) AS policy
 FROM (
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
+               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq, '' AS policy
         FROM "zqprefix_outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) <> '[]' AND e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i)
               AND (e.died_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
@@ -429,11 +432,11 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
+               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq, '' AS policy
         FROM "zqprefix_outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) = '[]' AND CAST(?11 AS TEXT) <> '' AND e.key = CAST(?11 AS TEXT)
               AND (e.died_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
@@ -446,11 +449,11 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
+               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq, '' AS policy
         FROM "zqprefix_outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) = '[]' AND CAST(?11 AS TEXT) = '' AND CAST(?8 AS TEXT) <> '' AND e.type = CAST(?8 AS TEXT)
               AND (e.died_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
@@ -463,11 +466,11 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
+               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq, '' AS policy
         FROM "zqprefix_outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) = '[]' AND CAST(?11 AS TEXT) = '' AND CAST(?8 AS TEXT) = ''
               AND (e.died_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
@@ -480,11 +483,11 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 1 AS blocking, e.died_at AS place, 0 AS outbox_seq
+               0 AS next_at, 1 AS blocking, e.died_at AS place, 0 AS outbox_seq, coalesce(e.policy, '') AS policy
         FROM "zqprefix_outbox" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND e.available_at = 9223372036854775807
               AND (e.died_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
@@ -497,12 +500,12 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.created_at AS at, e.created_at,
                CASE WHEN e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN e.available_at ELSE 0 END AS next_at, 0 AS blocking,
-               0 AS place, 0 AS outbox_seq -- pending events come by seq alone
+               0 AS place, 0 AS outbox_seq, coalesce(e.policy, '') AS policy -- pending events come by seq alone
         FROM "zqprefix_outbox" e
         WHERE CAST(?2 AS TEXT) = 'pending' AND e.seq > CAST(?5 AS INTEGER) AND e.died_at IS NULL
               AND e.created_at >= CAST(?6 AS INTEGER) AND e.created_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
@@ -514,11 +517,11 @@ FROM (
         ORDER BY e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, 0 AS attempts, 0 AS replays, '' AS last_error, e.due_at AS at, e.due_at AS created_at,
-               e.due_at AS next_at, 0 AS blocking, e.due_at AS place, 0 AS outbox_seq
+               e.due_at AS next_at, 0 AS blocking, e.due_at AS place, 0 AS outbox_seq, '' AS policy
         FROM (SELECT d.number AS seq, d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.due_at,
                     NULL AS last_error FROM "zqprefix_outbox_delayed" d) AS e
         WHERE CAST(?2 AS TEXT) = 'delayed' AND (e.due_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
@@ -531,11 +534,11 @@ FROM (
         ORDER BY e.due_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, 0 AS replays, '' AS last_error, e.sent_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, 0 AS place, e.outbox_seq -- published events come by number alone
+               0 AS next_at, 0 AS blocking, 0 AS place, e.outbox_seq, '' AS policy -- published events come by number alone
         FROM (SELECT s.number AS seq, s.shard, s.id, s.type, s.version, s.topic, s.key, s.payload, s.content_type, s.headers, s.causation_id, s.attempts,
                     s.created_at, s.sent_at, NULL AS last_error, s.seq AS outbox_seq FROM "zqprefix_outbox_sent" s) AS e
         WHERE CAST(?2 AS TEXT) = 'published' AND e.seq > CAST(?5 AS INTEGER) AND e.seq >= CAST(?16 AS INTEGER)
@@ -555,14 +558,14 @@ const findEventsWithoutRetention = `-- name: FindEvents :many
 SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, CAST(f.size AS INTEGER) AS size, f.content_type, f.headers, f.causation_id,
        CAST(f.attempts AS INTEGER) AS attempts, CAST(f.replays AS INTEGER) AS replays, CAST(f.last_error AS TEXT) AS last_error,
        CAST(f.at AS INTEGER) AS at, CAST(f.created_at AS INTEGER) AS created_at, CAST(f.next_at AS INTEGER) AS next_at,
-       CAST(f.blocking AS INTEGER) AS blocking, CAST(f.outbox_seq AS INTEGER) AS outbox_seq
+       CAST(f.blocking AS INTEGER) AS blocking, CAST(f.outbox_seq AS INTEGER) AS outbox_seq, CAST(f.policy AS TEXT) AS policy
 FROM (
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
+               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq, '' AS policy
         FROM "zqprefix_outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) <> '[]' AND e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i)
               AND (e.died_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
@@ -575,11 +578,11 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
+               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq, '' AS policy
         FROM "zqprefix_outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) = '[]' AND CAST(?11 AS TEXT) <> '' AND e.key = CAST(?11 AS TEXT)
               AND (e.died_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
@@ -592,11 +595,11 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
+               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq, '' AS policy
         FROM "zqprefix_outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) = '[]' AND CAST(?11 AS TEXT) = '' AND CAST(?8 AS TEXT) <> '' AND e.type = CAST(?8 AS TEXT)
               AND (e.died_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
@@ -609,11 +612,11 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
+               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq, '' AS policy
         FROM "zqprefix_outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) = '[]' AND CAST(?11 AS TEXT) = '' AND CAST(?8 AS TEXT) = ''
               AND (e.died_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
@@ -626,11 +629,11 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 1 AS blocking, e.died_at AS place, 0 AS outbox_seq
+               0 AS next_at, 1 AS blocking, e.died_at AS place, 0 AS outbox_seq, coalesce(e.policy, '') AS policy
         FROM "zqprefix_outbox" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND e.available_at = 9223372036854775807
               AND (e.died_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
@@ -643,12 +646,12 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.created_at AS at, e.created_at,
                CASE WHEN e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN e.available_at ELSE 0 END AS next_at, 0 AS blocking,
-               0 AS place, 0 AS outbox_seq -- pending events come by seq alone
+               0 AS place, 0 AS outbox_seq, coalesce(e.policy, '') AS policy -- pending events come by seq alone
         FROM "zqprefix_outbox" e
         WHERE CAST(?2 AS TEXT) = 'pending' AND e.seq > CAST(?5 AS INTEGER) AND e.died_at IS NULL
               AND e.created_at >= CAST(?6 AS INTEGER) AND e.created_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
@@ -660,11 +663,11 @@ FROM (
         ORDER BY e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, 0 AS attempts, 0 AS replays, '' AS last_error, e.due_at AS at, e.due_at AS created_at,
-               e.due_at AS next_at, 0 AS blocking, e.due_at AS place, 0 AS outbox_seq
+               e.due_at AS next_at, 0 AS blocking, e.due_at AS place, 0 AS outbox_seq, '' AS policy
         FROM (SELECT d.number AS seq, d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.due_at,
                     NULL AS last_error FROM "zqprefix_outbox_delayed" d) AS e
         WHERE CAST(?2 AS TEXT) = 'delayed' AND (e.due_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
