@@ -108,6 +108,7 @@ type confirmView struct {
 
 type preview struct {
 	Rows             int
+	Tenants          int // of the rows, if they were selected by key
 	Count, Selection string
 	Table            table
 }
@@ -163,7 +164,7 @@ func (r *request) preview(ctx context.Context, b bulk) (*preview, error) {
 	}
 	return &preview{
 		Rows: len(rows), Count: string(text), Selection: withTerms(b.Filter.at(now)),
-		Table: table{List: b.List, Rows: shown},
+		Tenants: len(r.tenants.Among(rows)), Table: table{List: b.List, Rows: shown},
 	}, r.complete(ctx, b.List, shown)
 }
 

@@ -56,6 +56,7 @@ type Handler struct {
 	jobs    *parts.Store        // nil without jobs
 	reader  *survey.Reader
 	headers operation.Propagated
+	tenants operation.Tenants
 
 	directory *directory          // set by NewForStores, instead of a store
 	name      string              // of a store that is one of several
@@ -83,6 +84,7 @@ func New(store storage.Store, types []outbox.PayloadType, config Config) (*Handl
 	}
 	h.reader = survey.NewReader(h.store, config.Consumers)
 	h.headers = operation.PropagatedBy(h.store)
+	h.tenants = operation.TenantsOf(h.store)
 	h.inbox = h.store.Inbox
 	if h.store.Jobs != nil {
 		h.jobs = h.store

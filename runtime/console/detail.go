@@ -170,28 +170,39 @@ func first[T any](all []T, n int) (kept []T, more bool) {
 	return all[:min(n, len(all))], len(all) > n
 }
 
-// behind returns the events or jobs that cannot proceed until a record has.
-func (r *request) behind(ctx context.Context, of record) ([]record, error) {
+// behind returns the first events, messages or jobs that cannot proceed until a record has.
+func (r *request) behind(ctx context.Context, of record) (rows []record, _ error) {
 	var s selection
 	s.Key = of.key
-	w := window{after: eventstore.PageEnd{Seq: of.Seq}, limit: maxRelated + 1}
-	unordered := func(v record) bool {
+	isUnordered := func(v record) bool {
 		t, known := r.types[v.Type]
-		return known && t.Ordering == outbox.OrderingNone
+		return v.event != nil && known && t.Ordering == outbox.OrderingNone
 	}
-	finished := func(v record) bool { return !v.unfinished }
+
+	var l *list
 	switch name := of.List.Name; {
 	case of.key == "":
+		return nil, nil
 	case name == "jobs" && (of.unfinished || of.Blocking):
-		s.Queue = of.Group
-		rows, err := r.read(ctx, of.List, s, w)
-		return slices.DeleteFunc(rows, finished), err
+		l, s.Queue = of.List, of.Group
 	case name == "waiting", name == "parked" && of.Blocking:
-		s.Consumer = of.Group
-		return r.read(ctx, r.listNamed("waiting"), s, w)
-	case name == "pending" && !unordered(of), name == "dead" && of.Blocking:
-		rows, err := r.read(ctx, r.listNamed("pending"), s, w)
-		return slices.DeleteFunc(rows, unordered), err
+		l, s.Consumer, s.Topic = r.listNamed("waiting"), of.Group, of.message.Topic
+	case name == "pending" && !isUnordered(of), name == "dead" && of.Blocking:
+		l = r.listNamed("pending")
+		if r.reader.IsFailing(of.event) {
+			s.Topic = of.event.Topic
+		}
+	default:
+		return nil, nil
 	}
-	return nil, nil
+
+	w := window{after: eventstore.PageEnd{Seq: of.Seq}, limit: pageSize}
+	err := r.visit(ctx, l, s, w, func(v record) bool {
+		isFinished := v.job != nil && !v.unfinished
+		if v.order().IsRelatedTo(of.order()) && !isFinished && !isUnordered(v) {
+			rows = append(rows, v)
+		}
+		return len(rows) <= maxRelated
+	})
+	return rows, err
 }

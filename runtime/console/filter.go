@@ -34,6 +34,9 @@ func (r *request) filter(l *list, others ...string) (filter, error) {
 	if l.Name == "waiting" {
 		f.MessageState = inboxstore.StateWaiting
 	}
+	if r.form.Has("tenant") && r.form.Has("header") {
+		return f, invalid("Filter by either a tenant or a header.")
+	}
 	for name, values := range r.form {
 		if slices.Contains(others, name) {
 			continue
@@ -69,6 +72,8 @@ func (f *filter) set(name, value string, r *request) (err error) {
 		if f.Type, f.Version, err = operation.ParseType(value); err != nil {
 			err = errors.New("expected a name such as order.placed or order.placed@1")
 		}
+	case "tenant":
+		f.Header, err = r.tenants.Filter(value)
 	case "header":
 		f.Header, err = r.headers.Parse(value)
 	case "topic":

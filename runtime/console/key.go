@@ -37,13 +37,21 @@ func (r *request) keyPage() error {
 	if key == "" || len(key) > maxTerm || !eventstore.Storable(key) {
 		return invalid("Enter an id, or a key of up to %d bytes.", maxTerm)
 	}
+	shown := storage.Filter{Key: key}
+	if tenant := r.form.Get("tenant"); tenant != "" {
+		var err error
+		if shown.Header, err = r.tenants.Filter(tenant); err != nil {
+			return invalid("The tenant is not valid: %v.", err)
+		}
+	}
+
 	v, err := r.await("rows",
 		func(ctx context.Context) (*keyView, error) { return r.readKey(ctx, key) })
 	if err != nil {
 		return err
 	}
 	if v != nil {
-		r.noteShown(storage.Filter{Key: key}.String(), len(v.Entries)+len(v.ByArgument))
+		r.noteShown(shown.String(), len(v.Entries)+len(v.ByArgument))
 	}
 	return r.render("key", "Key", v)
 }
@@ -61,6 +69,7 @@ func (r *request) readKey(ctx context.Context, key string) (*keyView, error) {
 	if err != nil {
 		return nil, err
 	}
+	reader.Tenant = r.form.Get("tenant")
 	story, err := reader.OfKey(ctx, key)
 	if err != nil {
 		return nil, err
@@ -92,6 +101,7 @@ func linkTo(e *history.Entry, now time.Time) record {
 	}
 	v := record{
 		ID: e.ID, Type: e.Type, When: relative(e.At, now), State: p.State, Blocking: p.Blocking,
+		Tenant: e.Tenant,
 	}
 	if p.NextAt.After(now) {
 		v.Next = relative(p.NextAt, now)

@@ -201,6 +201,11 @@ func (t table) HasKeys() bool {
 	return slices.ContainsFunc(t.Rows, func(v record) bool { return v.key != "" })
 }
 
+// HasTenants reports whether any row has a tenant.
+func (t table) HasTenants() bool {
+	return slices.ContainsFunc(t.Rows, func(v record) bool { return v.Tenant != "" })
+}
+
 // HasErrors reports whether any row has failed.
 func (t table) HasErrors() bool {
 	return slices.ContainsFunc(t.Rows, func(v record) bool { return v.Error != "" })

@@ -75,7 +75,7 @@ var lists = []*list{
 
 // Has reports whether the list has a filter.
 func (l *list) Has(filter string) bool {
-	const common = "id row like type header older newer private "
+	const common = "id row like type tenant header older newer private "
 	return slices.Contains(strings.Fields(common+l.filters), filter)
 }
 

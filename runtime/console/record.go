@@ -7,9 +7,11 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
@@ -26,7 +28,7 @@ type record struct {
 	ID, Cause          outbox.ID
 	Seq                int64
 	Type, Group, State string
-	Key, Error         string
+	Tenant, Key, Error string
 	IsKeyPublic        bool // only such a key may become part of an address
 	Attempts, Replays  int
 	At, Created        time.Time
@@ -51,6 +53,22 @@ type record struct {
 
 // Row identifies the record in a form. Several records can share an id.
 func (v record) Row() string { return fmt.Sprint(v.ID, ".", v.Seq) }
+
+// History returns the address of the history of the record's key, which must be public.
+func (v record) History() string {
+	return strings.TrimPrefix(address("key", nil, "key", v.Key, "tenant", v.Tenant), "./")
+}
+
+// order returns the identity of the record's key.
+func (v record) order() ordering.Key {
+	switch {
+	case v.event != nil:
+		return v.event.Order()
+	case v.message != nil:
+		return operation.MessageOrder(v.message)
+	}
+	return operation.JobOrder(*v.job)
+}
 
 // hasPublicKey reports whether the key is the value of a field that holds no personal data. The
 // key of an external event, or one from an earlier catalogue, need not be.
@@ -185,7 +203,7 @@ func (r *request) addRetryTimes(ctx context.Context, rows []record) error {
 		if err != nil {
 			return err
 		}
-		retry, err := operation.ReadRetry(ctx, r.store, v.message)
+		retry, err := operation.ReadRetry(ctx, r.store, v.message, now)
 		if err != nil {
 			return err
 		}
@@ -210,7 +228,7 @@ const unknownType = "This release does not know the type."
 func (r *request) recordOf(m *outbox.Message, payload bool) record {
 	v := record{
 		ID: m.ID, Cause: m.CausationID, Type: m.TypeName(), Group: m.Topic, Created: m.CreatedAt,
-		key: m.Key,
+		Tenant: r.tenants.Of(m.TypeName(), m.Headers), key: m.Key,
 	}
 	if !payload {
 		return v
@@ -249,7 +267,7 @@ func (r *request) readJobs(
 			Error: j.Error, Attempts: j.Attempts, At: j.CreatedAt, Created: j.CreatedAt,
 			Actions: l.actionsFor(j.State), Documents: r.jobDocuments(j),
 			Facts: []fact{{"Progress", r.private(j.Cursor)}}, job: &j,
-			Headers: r.headersOf(j.Headers, false),
+			Headers: r.headersOf(j.Headers, false), Tenant: r.tenants.Of(j.Type, j.Headers),
 		}
 		if v.Blocking, err = holds.HoldsKey(ctx, j, now); err != nil {
 			return nil, err

@@ -133,6 +133,9 @@ func (r *request) StoreName() string { return r.name }
 // HasStore reports whether the page belongs to a store that is open.
 func (r *request) HasStore() bool { return r.store != nil }
 
+// HasTenants reports whether the catalogue has a scope.
+func (r *request) HasTenants() bool { return r.tenants.Exist() }
+
 // AllStores returns the address of the list of stores, or "" if the console shows only one.
 func (r *request) AllStores() string {
 	switch {

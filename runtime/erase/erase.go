@@ -253,7 +253,7 @@ type eraser struct {
 	changing bool         // this pass has found a row to erase
 	moved    bool         // the rows that the previous pass listed have gone
 	firsts   []*candidate // see postpone
-	keys     map[[3]string]bool
+	keys     map[series]bool
 
 	awaitsRelay bool // the last pass found a discarded event whose key has the id
 

@@ -21,6 +21,8 @@ type change struct {
 	count           func(context.Context) (int, error) // how many rows it concerns
 	next            operation.Step
 	keys            *operation.Keys // nil if next reserves none
+	// rows, if set, returns the selected rows, so that their tenants can be checked.
+	rows func() ([]operation.Row, error)
 	// explain, if set, may say why the change concerns no row.
 	explain func(context.Context) string
 	// unchanged, if set, may print why fewer rows were changed than counted.
@@ -52,6 +54,9 @@ func (c *call) carryOut(ctx context.Context, selection string, changes ...change
 	selection = cmp.Or(selection, "all")
 	totals, total := make([]int, len(changes)), 0
 	for i, ch := range changes {
+		if err := c.checkTenants(ch.rows); err != nil {
+			return err
+		}
 		n, err := ch.count(ctx)
 		if err != nil {
 			return err
@@ -162,7 +167,7 @@ func (c *call) changeOfSelected(ctx context.Context, s operation.Selection) chan
 		rows, err := selectAll()
 		return len(rows), err
 	}
-	ch := change{one: op.Noun, many: op.Noun + "s", done: op.Done, count: count}
+	ch := change{one: op.Noun, many: op.Noun + "s", done: op.Done, count: count, rows: selectAll}
 	ch.next, ch.keys = op.Step(c.Store,
 		func(context.Context) ([]operation.Row, error) { return selectAll() })
 	return ch

@@ -29,6 +29,7 @@ type replay struct {
 	consumer, reason string
 	again            bool
 	edits            map[revision]editedCopy
+	rows             []operation.Row // only their tenants, and only for a selection by key
 }
 
 func replayFlags(c *call) {
@@ -73,8 +74,10 @@ func runEventsReplay(ctx context.Context, c *call) (err error) {
 		return err
 	}
 	r.warnOfParked(ctx, events)
-	return c.carryOut(ctx, strings.TrimSpace(selection+" "+r.filter.String()),
-		changeOf("published event", "published again for "+r.consumer, events, r.enqueue))
+
+	ch := changeOf("published event", "published again for "+r.consumer, events, r.enqueue)
+	ch.rows = func() ([]operation.Row, error) { return r.rows, nil }
+	return c.carryOut(ctx, strings.TrimSpace(selection+" "+r.filter.String()), ch)
 }
 
 // warnOfParked names the better command for events that the consumer has parked. The warning is
@@ -84,7 +87,7 @@ func (r *replay) warnOfParked(ctx context.Context, events []retained) {
 	if store == nil {
 		return
 	}
-	f := inboxstore.Filter{Consumer: r.consumer, Key: r.filter.Key}
+	f := inboxstore.Filter{Consumer: r.consumer, Key: r.filter.Key, Header: r.filter.Header}
 	page, _ := store.ListDeadMessages(ctx,
 		inboxstore.ListDeadMessagesParams{Filter: f, Limit: survey.Limit})
 	isParked := map[outbox.ID]bool{}
@@ -118,12 +121,16 @@ type retainedKind struct {
 }
 
 func (r *replay) selectAll(ctx context.Context) (events []retained, err error) {
-	shared := map[retainedKind]*retainedKind{}
+	shared, tenants := map[retainedKind]*retainedKind{}, operation.TenantsOf(r.Store)
 	visit := func(e *eventstore.EventStatus) {
 		_, isCopy := relayed.CopyConsumer(e.Topic)
 		if isCopy || e.ContentType == erasestore.Cleared {
 			return
 		}
+		if r.filter.Key != "" && tenants.Exist() {
+			r.rows = append(r.rows, operation.Row{Tenant: tenants.Of(e.TypeName(), e.Headers)})
+		}
+
 		// Published events are stored without their policy, so it comes from the catalogue.
 		t, known := r.typeOf(e.Type, e.Version)
 		policy := eventstore.Policy{

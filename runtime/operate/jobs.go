@@ -65,6 +65,7 @@ func jobSelectionFlags(c *call) {
 	c.textFilter(&s.state, "state",
 		"select by `state`: ready, delayed, running, retrying, blocked, done, dead or cancelled")
 	c.textFilter(&s.filter.Key, "key", "select by `key`")
+	tenantFlag(c)
 	headerFlag(c)
 	c.textFilter(&s.filter.Error, "error", "select by `text` in the last error (case-sensitive)")
 	c.ageFilter(&s.older, "older",
@@ -88,6 +89,7 @@ func (c jobCall) selectJobs(ctx context.Context) (operation.Selection, time.Time
 func jobChangeFlags(c *call) {
 	jobSelectionFlags(c)
 	allFlag(c)
+	allTenantsFlag(c)
 	writingFlags(c)
 }
 

@@ -91,6 +91,7 @@ type eventJSON struct {
 	Type       string           `json:"type"` // order.placed@1
 	State      eventstore.State `json:"state"`
 	Topic      string           `json:"topic"`
+	Tenant     string           `json:"tenant,omitempty"`
 	Key        string           `json:"key,omitempty"`
 	Shard      int32            `json:"shard"`
 	Seq        int64            `json:"seq"`
@@ -109,11 +110,11 @@ type eventJSON struct {
 	links
 }
 
-func jsonOf(e *eventstore.EventStatus) eventJSON {
+func jsonOf(e *eventstore.EventStatus, tenant string) eventJSON {
 	v := eventJSON{
 		ID: e.ID, Type: e.TypeName(), State: e.State, Topic: e.Topic, Key: e.Key, Shard: e.Shard,
 		Seq: e.Seq, Attempts: e.Attempts, Replays: e.Replays, Blocking: e.Blocking, Error: e.Error,
-		NextAt: e.NextAt.UTC(), Cause: e.CausationID,
+		NextAt: e.NextAt.UTC(), Cause: e.CausationID, Tenant: tenant,
 	}
 	if e.State != eventstore.StateDelayed {
 		v.EnqueuedAt = e.CreatedAt.UTC()
@@ -134,6 +135,7 @@ type messageJSON struct {
 	Type       string          `json:"type"` // order.placed@1
 	Source     string          `json:"source"`
 	Topic      string          `json:"topic"`
+	Tenant     string          `json:"tenant,omitempty"`
 	Key        string          `json:"key,omitempty"`
 	Number     int64           `json:"number"`
 	EnqueuedAt time.Time       `json:"enqueued_at,omitzero"`
@@ -152,10 +154,10 @@ type messageJSON struct {
 	Headers map[string]string `json:"headers,omitempty"` // the propagated ones
 }
 
-func messageJSONOf(d *inboxstore.DeadMessage) messageJSON {
+func messageJSONOf(d *inboxstore.DeadMessage, tenant string) messageJSON {
 	return messageJSON{
 		ID: d.ID, Consumer: d.Consumer, Type: d.TypeName(), Source: d.Source, Topic: d.Topic,
-		Key: d.Key, Number: d.Number, EnqueuedAt: d.CreatedAt.UTC(),
+		Tenant: tenant, Key: d.Key, Number: d.Number, EnqueuedAt: d.CreatedAt.UTC(),
 		DiedAt: d.DiedAt.UTC(), Attempts: d.Attempts, Replays: d.Replays, Blocking: d.Blocking,
 		Replaying: operation.IsReplaying(d) && !d.Waiting(), Waiting: d.Waiting(), Error: d.Error,
 	}

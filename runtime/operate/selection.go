@@ -16,6 +16,8 @@ import (
 // selection has the flags that select events, messages or jobs.
 type selection struct {
 	typeName, header   string
+	tenant             string
+	allTenants         bool
 	filter             storage.Filter
 	consumer           string // of dead messages
 	older, newer       time.Duration
@@ -31,6 +33,7 @@ func selectionFlags(c *call) {
 		"select by `type`: order.placed, or order.placed@1 for one version")
 	c.textFilter(&s.filter.Topic, "topic", "select by `topic`")
 	c.textFilter(&s.filter.Key, "key", "select by `key`")
+	tenantFlag(c)
 	headerFlag(c)
 	c.textFilter(&s.filter.Error, "error", "select by `text` in the last error (case-sensitive)")
 	rows := "events that were enqueued, were published or became dead"
@@ -50,6 +53,7 @@ func headerFlag(c *call) {
 func changeFlags(c *call) {
 	selectionFlags(c)
 	allFlag(c)
+	allTenantsFlag(c)
 	writingFlags(c)
 }
 
@@ -97,10 +101,8 @@ func (c *call) selected(ctx context.Context) (storage.Filter, time.Time, error) 
 		return storage.Filter{}, time.Time{}, err
 	}
 	f, err := c.args.selection.complete(now, c.args.positional)
-	if text := c.args.selection.header; text != "" && err == nil {
-		if f.Header, err = operation.PropagatedBy(c.Store).Parse(text); err != nil {
-			err = fmt.Errorf("--header: %w", err)
-		}
+	if err == nil {
+		f.Header, err = c.selectedHeader()
 	}
 
 	if table, _, _ := strings.Cut(c.command.name, " "); table == "events" || table == "dead" {

@@ -23,12 +23,14 @@ type Entry struct {
 	ID   outbox.ID `json:"id"`
 	Type string    `json:"type"`
 	At   time.Time `json:"at"` // when it was enqueued, or when a delayed event is due
+	// Tenant is empty if the catalogue has no scope, or if the entry has no tenant.
+	Tenant string `json:"tenant,omitzero"`
 	Progress
 	Cause     outbox.ID  `json:"causation_id,omitzero"`
 	CauseType string     `json:"cause_type,omitzero"` // empty if the cause was not found
 	Trace     string     `json:"trace_id,omitzero"`
 	Consumers []Delivery `json:"consumers,omitzero"`
-	// Headers has the propagated headers, which tell tenants with equal keys apart.
+	// Headers has the propagated headers.
 	Headers map[string]string `json:"headers,omitempty"`
 	// Argument names the argument that equals the key, if the job was found only by that argument.
 	// The argument has the name of a key's field.
@@ -95,6 +97,7 @@ func (s *search) eventEntry(m *outbox.Message) *Entry {
 		Kind: "event", ID: m.ID, Type: m.TypeName(), At: m.CreatedAt.UTC(), Cause: m.CausationID,
 		Trace: logs.TraceID(m.Headers[eventstore.HeaderTraceparent]),
 		State: received, HasKey: m.Key == s.key, Headers: headers,
+		Tenant: s.tenants.Of(m.TypeName(), m.Headers),
 	})
 }
 
@@ -170,7 +173,8 @@ func (s *search) addJob(j jobs.Status, t *jobs.Type) *Entry {
 		Trace: logs.TraceID(j.Traceparent), HasKey: j.Key == s.key,
 		series: series{tableJobs, j.Key}, seq: j.Seq, Headers: s.propagated.Among(j.Headers),
 		State: operation.JobState(j, s.Now), Attempts: j.Attempts,
-		Error: scrub.Shown(j.Error, operation.ArgsOf(t), s.Reveal),
+		Tenant: s.tenants.Of(j.Type, j.Headers),
+		Error:  scrub.Shown(j.Error, operation.ArgsOf(t), s.Reveal),
 	}
 	if j.State.Unfinished() {
 		e.awaits = "queue " + j.Queue

@@ -44,9 +44,13 @@ type Reader struct {
 	Survey   *survey.Reader
 	Now      time.Time // by the database's clock
 
-	Since  time.Duration // defaults to DefaultSince or, with All, to no limit
-	All    bool          // lifts the bounds
-	Reveal bool          // shows the errors that may quote personal data
+	Since time.Duration // defaults to DefaultSince or, with All, to no limit
+	All   bool          // lifts the bounds
+	// Tenant, unless it is empty, leaves out the work of other tenants. Their work is still found
+	// if it holds a key for all tenants, because the tenant's work may be waiting for it.
+	Tenant string
+
+	Reveal bool // shows the errors that may quote personal data
 }
 
 // Story is the result of a search.
@@ -74,6 +78,17 @@ func (s *Story) IsComplete() bool { return len(s.Bounds) == 0 && !s.isDenied }
 // IsEmpty reports whether the search has found nothing.
 func (s *Story) IsEmpty() bool { return len(s.Entries)+len(s.ByArgument) == 0 }
 
+// Tenants returns the tenants of the entries, sorted.
+func (s *Story) Tenants() (tenants []string) {
+	for _, e := range slices.Concat(s.Entries, s.ByArgument) {
+		if e.Tenant != "" {
+			tenants = append(tenants, e.Tenant)
+		}
+	}
+	slices.Sort(tenants)
+	return slices.Compact(tenants)
+}
+
 // MissingCause describes a cause that was not found.
 func (s *Story) MissingCause() string {
 	if s.IsComplete() {
@@ -92,6 +107,7 @@ type search struct {
 	err   error            // the first, after which nothing more is read
 
 	propagated operation.Propagated
+	tenants    operation.Tenants
 	ownTypes   map[string]bool // the types of the events that outboxgen services send
 
 	keyFields  map[string]string  // the field of the key, by type
@@ -108,6 +124,7 @@ func (r Reader) newSearch() *search {
 	s := &search{
 		Reader: r, rows: map[rowID]*Entry{}, wasMissing: map[outbox.ID]bool{},
 		propagated: operation.PropagatedBy(r.Store), ownTypes: map[string]bool{},
+		tenants: operation.TenantsOf(r.Store),
 	}
 
 	if handlers, ok := declared.Handlers(r.Store); ok {
@@ -152,6 +169,12 @@ func (r Reader) OfKey(ctx context.Context, key string) (*Story, error) {
 	s.addProblems(ctx)
 	s.Entries, s.ByArgument = s.Entries[:own], s.Entries[own:]
 	return s.finish()
+}
+
+// isForeign reports whether a row belongs to another tenant than the search's, and cannot delay it.
+func (s *search) isForeign(typeName string, headers map[string]string, holdsForAll bool) bool {
+	tenant := s.tenants.Of(typeName, headers)
+	return s.Tenant != "" && tenant != "" && tenant != s.Tenant && !holdsForAll
 }
 
 // takeByHeader gives an empty story the rows of the first propagated header that equals the key. It

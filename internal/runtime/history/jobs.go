@@ -72,11 +72,16 @@ func (s *search) scanJobs(
 			if err != nil || !admit() {
 				return err
 			}
-			t := operation.JobType(store, j.Type)
-			e := s.addJob(j, t)
-			if e.Blocking, err = holds.HoldsKey(ctx, j, s.Now); err != nil {
+			isHolder, err := holds.HoldsKey(ctx, j, s.Now)
+			if err != nil {
 				return err
 			}
+			if s.isForeign(j.Type, j.Headers, isHolder && j.KeyTenant == "" && j.Key == s.key) {
+				continue
+			}
+			t := operation.JobType(store, j.Type)
+			e := s.addJob(j, t)
+			e.Blocking = isHolder
 
 			if isOwn || key != "" && j.Key == key {
 				own = append(own, e)

@@ -108,7 +108,10 @@ func (s *search) readEvents(ctx context.Context, f storage.Filter, since time.Ti
 				if !admit() {
 					return false, nil
 				}
-				found = append(found, e)
+				holdsForAll := e.KeyTenant == "" && e.Key == s.key && s.Survey.HoldsKey(&e)
+				if !s.isForeign(e.TypeName(), e.Headers, holdsForAll) {
+					found = append(found, e)
+				}
 				if state == eventstore.StatePublished && f.IDs == nil && !selectsOwn(f) {
 					s.scannedUntil = e.At
 				}
@@ -159,7 +162,11 @@ func (s *search) readMessages(ctx context.Context, f storage.Filter) {
 				if !admit() {
 					return nil
 				}
-				found, p.After = append(found, d), d.Number
+				p.After = d.Number
+				holdsForAll := d.KeyTenant == "" && d.Key == s.key && d.Blocking && d.Error != ""
+				if !s.isForeign(d.TypeName(), d.Headers, holdsForAll) {
+					found = append(found, d)
+				}
 			}
 			if selectsOwn(f) {
 				found = s.newest(found, rows, true)
@@ -175,7 +182,7 @@ func (s *search) readMessages(ctx context.Context, f storage.Filter) {
 		isWanted := selectsOwn(f) || f.IDs != nil // a scan for effects has too many messages
 		if isWanted && d.Waiting() && d.Error != "" {
 			s.read(ctx, "retries", func(ctx context.Context) (err error) {
-				retry, err = operation.ReadRetry(ctx, s.Store, &d)
+				retry, err = operation.ReadRetry(ctx, s.Store, &d, s.Now)
 				return err
 			})
 		}

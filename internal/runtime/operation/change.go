@@ -22,6 +22,8 @@ type Row struct {
 	storage.Position
 	// Revision changes if the row is replayed and fails again, or if a correction replaces it.
 	Revision int64
+	// Tenant is set only if the row was selected by key, in a service with a scope.
+	Tenant string
 
 	key messageKey // set if changing the row could let later messages of its key run
 	// lastFirst is set for a job whose cancellation would let later jobs of its key run.
@@ -79,10 +81,13 @@ func number(r Row) int64              { return r.Seq }
 func id(r Row) outbox.ID              { return r.Event }
 
 func deadLetters(ctx context.Context, o *parts.Store, s Selection) (rows []Row, err error) {
+	tenants := tenantsFor(o, s)
 	err = EachEvent(ctx, o, eventstore.StateDead, s.Filter, func(e *eventstore.EventStatus) {
 		// The time of death also changes if a correction replaces the dead letter.
 		revision := e.At.UnixMicro() + int64(e.Replays)
-		rows = append(rows, Row{Position: e.Position, Revision: revision})
+		rows = append(rows, Row{
+			Position: e.Position, Revision: revision, Tenant: tenants.Of(e.TypeName(), e.Headers),
+		})
 	})
 	return rows, err
 }
@@ -133,6 +138,7 @@ func messagesWhere(
 	eligible func(inboxstore.DeadMessage) bool,
 ) (rows []Row, err error) {
 	p := inboxstore.ListDeadMessagesParams{Filter: s.Messages(), Limit: BatchSize}
+	tenants := tenantsFor(o, s)
 	for {
 		page, err := o.Inbox.ListDeadMessages(ctx, p)
 		for _, m := range page.Messages {
@@ -142,7 +148,7 @@ func messagesWhere(
 			}
 			rows = append(rows, Row{
 				Seq: m.Number, Event: m.ID, Revision: int64(m.Replays),
-				key: keyOf(&m),
+				Tenant: tenants.Of(m.TypeName(), m.Headers), key: keyOf(&m),
 			})
 		}
 		if err != nil || len(page.Messages) < p.Limit {
@@ -219,7 +225,7 @@ func deadJobs(eligible func(jobs.Status, Selection) bool) selectFunc {
 // unfinished. The database can then leave out the others.
 func jobsIn(state jobs.State, eligible func(jobs.Status, Selection) bool) selectFunc {
 	return func(ctx context.Context, o *parts.Store, s Selection) (rows []Row, err error) {
-		f := s.Jobs()
+		f, tenants := s.Jobs(), tenantsFor(o, s)
 		if f.State != "" && state != "" && f.State != state {
 			return nil, nil
 		}
@@ -228,7 +234,7 @@ func jobsIn(state jobs.State, eligible func(jobs.Status, Selection) bool) select
 			if err != nil {
 				return nil, err
 			}
-			row := Row{Seq: j.Seq, Event: j.ID}
+			row := Row{Seq: j.Seq, Event: j.ID, Tenant: tenants.Of(j.Type, j.Headers)}
 			if dead(j, s) {
 				row.Revision = j.At.UnixMicro()
 			}

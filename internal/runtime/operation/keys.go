@@ -26,8 +26,8 @@ const (
 	reserveInterval = 20 * time.Second
 )
 
-// messageKey identifies messages that a consumer handles in order. Only a message without a key has
-// an event.
+// messageKey identifies the messages that one reservation covers: those of a key, in all tenants
+// and topics. Only a message without a key has an event.
 type messageKey struct {
 	consumer, key string
 	event         outbox.ID

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
@@ -71,12 +72,12 @@ func findApplied(
 ) (applied []int64, _ error) {
 	type series struct {
 		messageKey
-		topic     string
+		order     ordering.Key
 		isWaiting bool
 	}
 	hasEnded := map[series]bool{}
 	for _, m := range messages {
-		s := series{keyOf(&m), m.Topic, m.Blocking}
+		s := series{keyOf(&m), MessageOrder(&m), m.Blocking}
 		if !parkable(m) || hasEnded[s] {
 			continue
 		}

@@ -22,9 +22,13 @@ func anyEvent(*eventstore.EventStatus) bool    { return true }
 
 func pendingEvents(eligible func(*eventstore.EventStatus) bool) selectFunc {
 	return func(ctx context.Context, o *parts.Store, s Selection) (rows []Row, err error) {
+		tenants := tenantsFor(o, s)
 		err = EachEvent(ctx, o, eventstore.StatePending, s.Filter, func(e *eventstore.EventStatus) {
 			if eligible(e) {
-				rows = append(rows, Row{Position: e.Position, Revision: int64(e.Replays)})
+				rows = append(rows, Row{
+					Position: e.Position, Revision: int64(e.Replays),
+					Tenant: tenants.Of(e.TypeName(), e.Headers),
+				})
 			}
 		})
 		return rows, err

@@ -6,7 +6,9 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/declared"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/received"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
@@ -39,8 +41,11 @@ func retryCandidates(ctx context.Context, o *parts.Store, s Selection) ([]Row, e
 	return unkeyed(heldMessages(isRetried))(ctx, o, s)
 }
 
-// ReadRetry finds the next retry of a message that holds its key, or that waits behind another.
-func ReadRetry(ctx context.Context, o *parts.Store, d *inboxstore.DeadMessage) (Retry, error) {
+// ReadRetry finds the next retry of a message that holds its key, or that waits behind another. Now
+// is the database's time.
+func ReadRetry(
+	ctx context.Context, o *parts.Store, d *inboxstore.DeadMessage, now time.Time,
+) (Retry, error) {
 	store := o.Inbox
 	if store == nil || !d.Blocking {
 		return Retry{}, nil
@@ -48,14 +53,43 @@ func ReadRetry(ctx context.Context, o *parts.Store, d *inboxstore.DeadMessage) (
 
 	// Only a running consumer knows whether its transport orders keys within each topic.
 	for _, isByTopic := range []bool{true, false} {
-		hold, _ := received.HoldOf(&d.Message, isByTopic)
-		head, at, err := store.ReadRetry(ctx, d.Consumer, hold)
+		id, _ := received.HoldOf(&d.Message, isByTopic)
+		head, at, err := store.ReadRetry(ctx, d.Consumer, id)
+		if head == 0 && err == nil {
+			continue
+		}
+
+		var backoffs []consumerstore.Backoff
+		if err == nil {
+			hold := consumerstore.Hold{Consumer: d.Consumer, ID: id}
+			backoffs, err = store.ReadBackoffs(ctx, nil, hold)
+		}
 		if handlertx.IsDenied(err) { // the role may still see the rest of the message
 			break
 		}
-		if err != nil || head != 0 {
+		if len(backoffs) == 0 {
 			return Retry{At: at.UTC(), IsBehind: head < d.Number}, err
 		}
+		return retryAmong(backoffs, d, at, now), err
 	}
 	return Retry{}, nil
+}
+
+// retryAmong returns the retry of a message whose hold has a backoff for each tenant and topic that
+// has failed. The hold is due when the first of all its messages is.
+func retryAmong(
+	backoffs []consumerstore.Backoff, d *inboxstore.DeadMessage, holdDue, now time.Time,
+) Retry {
+	retry, own := Retry{At: holdDue.UTC()}, MessageOrder(d)
+	for _, b := range backoffs {
+		failed := ordering.Key{Tenant: b.KeyTenant, Topic: b.Topic, Text: d.Key}
+		if b.Head > d.Number || !failed.IsOrderedWith(own) {
+			continue
+		}
+		retry.IsBehind = retry.IsBehind || b.Head < d.Number
+		if due := now.Add(b.Remaining); due.After(retry.At) {
+			retry.At = due.UTC()
+		}
+	}
+	return retry
 }

@@ -41,11 +41,25 @@ func (r *Reader) HoldsKey(e *eventstore.EventStatus) bool {
 	return r.isOrdered(e) && isWaiting && !attemptBegun.MatchString(e.Error)
 }
 
-// EventBlocker returns the first unpublished event that precedes a pending event in its key. The
-// two can have different topics.
+// IsFailing reports whether an event holds its key because of a failure. The events of other topics
+// pass such an event, whereas they wait for a delayed one.
+func (r *Reader) IsFailing(e *eventstore.EventStatus) bool {
+	return e.Blocking || e.Error != "" && r.HoldsKey(e)
+}
+
+// EventBlocker returns the first unpublished event for which a pending event waits. That event has
+// the same topic, unless nothing has failed in its own.
 func (r *Reader) EventBlocker(ctx context.Context, e *eventstore.EventStatus) (b Blocker, _ error) {
 	if e.State != eventstore.StatePending || !r.isOrdered(e) {
 		return b, nil
+	}
+
+	// A standby does not know of outages. Without them, the blocker may be too early an event.
+	outages, _ := r.store.ListUnreachable(ctx, eventstore.ListUnreachableParams{})
+	earlier := holders{}
+	isBlocker := func(other *eventstore.EventStatus) bool {
+		isFailing := r.IsFailing(other) || isUnreachable(outages.Topics, other.Topic)
+		return earlier.add(other, isFailing).holdsBack(e)
 	}
 
 	// Pending events have no index on keys, so only a page of one event ends the scan early.
@@ -63,45 +77,43 @@ func (r *Reader) EventBlocker(ctx context.Context, e *eventstore.EventStatus) (b
 				if isPending && other.Seq >= e.Seq {
 					return b, nil
 				}
-				if other.Seq < e.Seq && (other.Blocking || isPending && r.isOrdered(&other)) {
+				if (other.Blocking || isPending && r.isOrdered(&other)) && isBlocker(&other) {
 					return Blocker{other.ID, other.TypeName(), operation.EventState(&other)}, nil
 				}
 			}
 			if len(page.Events) < p.Limit {
 				break
 			}
-			p.After = page.End(p.After)
+			p.After, p.Limit = page.End(p.After), min(p.Limit*10, maxBlockers)
 		}
 	}
 	return b, nil
 }
 
-// MessageBlocker returns the first message that a queued message waits for. It prefers one of the
-// same topic, because some transports order a key only within each topic.
-func (r *Reader) MessageBlocker(
-	ctx context.Context, d *inboxstore.DeadMessage,
-) (b Blocker, _ error) {
+// MessageBlocker returns the first message that a queued message waits for.
+func (r *Reader) MessageBlocker(ctx context.Context, d *inboxstore.DeadMessage) (Blocker, error) {
 	if !d.Waiting() || d.Error != "" || d.Key == "" {
-		return b, nil
+		return Blocker{}, nil
 	}
 	p := inboxstore.ListDeadMessagesParams{Limit: maxBlockers, Filter: inboxstore.Filter{
-		Filter: storage.Filter{Key: d.Key}, Consumer: d.Consumer, State: inboxstore.StateAny,
+		Key: d.Key, Topic: d.Topic, Consumer: d.Consumer, State: inboxstore.StateAny,
 	}}
-	page, err := operation.ListMessages(ctx, r.store, p)
 
-	for _, other := range page.Messages {
-		if !other.Blocking || other.Number >= d.Number || other.ID == d.ID {
-			continue
+	for {
+		page, err := operation.ListMessages(ctx, r.store, p)
+		for _, other := range page.Messages {
+			if p.After = other.Number; other.Number >= d.Number {
+				return Blocker{}, err
+			}
+			if other.Blocking && other.ID != d.ID &&
+				operation.MessageOrder(&other).IsOrderedWith(operation.MessageOrder(d)) {
+				return Blocker{other.ID, other.TypeName(), r.MessageState(&other)}, err
+			}
 		}
-		found := Blocker{other.ID, other.TypeName(), r.MessageState(&other)}
-		if other.Topic == d.Topic {
-			return found, err
-		}
-		if !b.Exists() {
-			b = found
+		if err != nil || len(page.Messages) < p.Limit {
+			return Blocker{}, err
 		}
 	}
-	return b, err
 }
 
 // JobBlocker returns the job of the same key for which a job waits: a dead job that holds the key,
@@ -119,6 +131,9 @@ func (r *Reader) JobBlocker(ctx context.Context, j jobs.Status, now time.Time) (
 	} {
 		f.Queue, f.Key = j.Queue, j.Key
 		for other, err := range jobs.OperatorOf(store).List(ctx, f) {
+			if err == nil && !operation.JobOrder(other).IsOrderedWith(operation.JobOrder(j)) {
+				continue
+			}
 			isBlocker := other.Seq < j.Seq || other.State == jobs.StateRunning
 			if err == nil && isBlocker && other.State == jobs.StateDead {
 				isBlocker, err = holds.HoldsKey(ctx, other, now)

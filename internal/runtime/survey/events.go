@@ -10,6 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/census"
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
@@ -32,22 +33,22 @@ type EventCount struct {
 	// Retrying reports that an old event of the topic awaits a retry, even if it holds no key.
 	Retrying bool
 
-	wasAnswered  bool      // see the function of that name; it holds for one of the refused events
-	parked       int       // the refused keys whose event a consumer has given up on
-	refusedEvent outbox.ID // the event whose error is Refusal
-	refusedKey   string    // its key
+	wasAnswered bool        // see the function of that name; it holds for one of the refused events
+	parked      int         // the refused keys whose event a consumer has given up on
+	refusedKey  BlockedKeys // the one whose event has the error Refusal
 }
 
 // BlockedKeys counts keys that wait for a consumer or an operator, and names one of them.
 type BlockedKeys struct {
-	count int
-	key   string
-	event outbox.ID // the event or job that holds that key
+	count  int
+	key    string
+	tenant string    // of the event
+	event  outbox.ID // the event or job that holds that key
 }
 
 func (b *BlockedKeys) add(other BlockedKeys) {
 	if b.count == 0 {
-		b.key, b.event = other.key, other.event
+		b.key, b.tenant, b.event = other.key, other.tenant, other.event
 	}
 	b.count += other.count
 }
@@ -148,7 +149,7 @@ func (r *Reader) countHeldKeys(
 	if len(counts) == 0 {
 		return 0, nil
 	}
-	held := map[[2]string]bool{}
+	held, tenants := map[ordering.Key]bool{}, operation.TenantsOf(r.store)
 	p := eventstore.FindEventsParams{State: eventstore.StatePending, Limit: 1000}
 	err = operation.EachPage(ctx, r.store, p, func(page []eventstore.EventStatus) (bool, error) {
 		for _, e := range page {
@@ -167,17 +168,18 @@ func (r *Reader) countHeldKeys(
 			}
 
 			c.Holders++
-			key := [2]string{e.Topic, e.Key}
-			if held[key] {
+			if held[e.Order()] {
 				continue
 			}
-			held[key] = true
+			held[e.Order()] = true
 			c.Holding++
+
+			key := BlockedKeys{1, e.Key, tenants.Of(e.TypeName(), e.Headers), e.ID}
 			if isRefused(&e) && !needsRelease(&e) {
 				c.Refused++
 				c.wasAnswered = c.wasAnswered || wasAnswered(&e)
 				c.Refusal = operation.MessageError(e.TypeName(), e.Error, false)
-				c.refusedEvent, c.refusedKey = e.ID, e.Key
+				c.refusedKey = key
 			}
 
 			isParked := strings.Contains(e.Error, relayed.BlockedText)
@@ -185,7 +187,7 @@ func (r *Reader) countHeldKeys(
 				c.parked++
 			}
 			if isParked || strings.Contains(e.Error, relayed.HoldingText) {
-				c.Blocked.add(BlockedKeys{1, e.Key, e.ID})
+				c.Blocked.add(key)
 			}
 		}
 		read += len(page)

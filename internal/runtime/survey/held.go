@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
@@ -28,23 +30,24 @@ func (b BlockedKeys) heldProblem(noun, group, flags, list string) Problem {
 	return Problem{
 		Reason: fmt.Sprintf("keys held by a %s: %d; the first continues when you replay %s, or "+
 			"give it up with %s discard", noun, b.count, id, group),
-		Command: group + " replay " + flags + id, Key: b.key,
+		Command: group + " replay " + flags + id, Key: b.key, Tenant: b.tenant,
 		Page: list + onlyBlocking, Blocker: b.event,
 	}
 }
 
-// findHeldKeys adds the topic's dead letters that hold their keys to holders, and returns the first
-// of all its dead letters.
+// findHeldKeys adds the topic's dead letters that hold their keys to held, and returns the first of
+// all its dead letters.
 func (t *Topic) findHeldKeys(
-	ctx context.Context, store *parts.Store, holders map[string]eventstore.EventStatus,
+	ctx context.Context, store *parts.Store, held holders,
 ) ([]eventstore.EventStatus, error) {
 	r, err := store.FindEvents(ctx, eventstore.FindEventsParams{
 		State: eventstore.StateDead, Filter: storage.Filter{Topic: t.Name}, Limit: maxBlockers,
 	})
+	tenants := operation.TenantsOf(store)
 	for _, e := range r.Events {
 		if e.Blocking {
-			t.heldByDead.add(BlockedKeys{1, e.Key, e.ID})
-			holders[e.Key] = e
+			t.heldByDead.add(BlockedKeys{1, e.Key, tenants.Of(e.TypeName(), e.Headers), e.ID})
+			held.add(&e, true)
 		}
 	}
 	if t.heldByDead.count > 0 {
@@ -53,71 +56,77 @@ func (t *Topic) findHeldKeys(
 	return r.Events[:min(1, len(r.Events))], err
 }
 
-// eventsBehind describes the pending events of a topic that wait for an event of another topic. A
-// key's order spans its topics, so the topic's own figures do not show the cause.
-type eventsBehind struct {
-	events  int
-	blocker eventstore.EventStatus // of the first of them
-	// explainsWait reports that each old event that was examined waits for an earlier event.
-	explainsWait bool
+// holder is an unpublished event for which later events may wait.
+type holder struct {
+	key ordering.Key
+	seq int64
+	// isFailing reports that the event has failed, or waits for a failure in its topic.
+	isFailing bool
+}
+
+// holdsBack reports whether an ordered event waits for h, as the relay decides it.
+func (h holder) holdsBack(e *eventstore.EventStatus) bool {
+	return h.seq < e.Seq && h.key.IsRelatedTo(e.Order()) && (h.key.Topic == e.Topic || !h.isFailing)
+}
+
+// holders has the known holders of each key's text.
+type holders map[string][]holder
+
+// add records an event. Events of one topic must be added in their order.
+func (all holders) add(e *eventstore.EventStatus, isFailing bool) holder {
+	h := holder{e.Order(), e.Seq, isFailing}
+	for _, other := range all[e.Key] {
+		if other.isFailing && other.seq < h.seq && other.key.IsOrderedWith(h.key) {
+			h.isFailing = true
+		}
+	}
+
+	isImplied := func(other holder) bool {
+		return other.key == h.key && other.seq < h.seq && other.isFailing == h.isFailing
+	}
+	if !slices.ContainsFunc(all[e.Key], isImplied) {
+		all[e.Key] = append(all[e.Key], h)
+	}
+	return h
+}
+
+func isUnreachable(outages []eventstore.UnreachableTopic, topic string) bool {
+	return slices.ContainsFunc(outages,
+		func(u eventstore.UnreachableTopic) bool { return u.Topic == topic })
 }
 
 // IsHeldBack reports whether some of the topic's pending events hold their key, or wait behind a
-// dead letter or an event of another topic.
-func (t Topic) IsHeldBack() bool { return t.PendingHolders > 0 || t.behind.explainsWait }
+// dead letter or a delayed event.
+func (t Topic) IsHeldBack() bool { return t.PendingHolders > 0 || t.isWaitExplained }
 
-// findEventsBehind compares the first pending events with the events that hold their keys. The
-// caller has put the dead letters among those into holders.
-func (r *Reader) findEventsBehind(
-	ctx context.Context, s *Survey, holders map[string]eventstore.EventStatus,
-) error {
+// explainWaits compares the first pending events with the events that hold their keys, and sets
+// each topic's isWaitExplained. The caller has added the dead letters among those to held.
+func (r *Reader) explainWaits(ctx context.Context, s *Survey, held holders) error {
 	if !slices.ContainsFunc(s.Topics, func(t Topic) bool { return t.Held > 0 }) {
 		return nil
 	}
 	first, err := r.store.FindEvents(ctx,
 		eventstore.FindEventsParams{State: eventstore.StatePending, Limit: maxBlockers})
 
-	behind, isUnexplained := map[string]eventsBehind{}, map[string]bool{}
+	isWaiting, isUnexplained := map[string]bool{}, map[string]bool{}
 	for _, e := range first.Events {
-		holder, isHeld := holders[e.Key]
-		if !isHeld && r.HoldsKey(&e) {
-			holders[e.Key] = e
-		}
-		if !isHeld || holder.Seq > e.Seq || !r.isOrdered(&e) {
-			isUnexplained[e.Topic] = isUnexplained[e.Topic] || s.Now.Sub(e.At) > waitTimeout
-			continue
+		isBehind := r.isOrdered(&e) &&
+			slices.ContainsFunc(held[e.Key], func(h holder) bool { return h.holdsBack(&e) })
+		if isBehind || r.HoldsKey(&e) {
+			held.add(&e, r.IsFailing(&e) || isUnreachable(s.Unreachable, e.Topic))
 		}
 
-		b := behind[e.Topic]
-		b.explainsWait = true
-		hasFailed := holder.Blocking || isRefused(&holder) // a delay is no problem
-		if hasFailed && holder.Topic != e.Topic {
-			if b.events++; b.events == 1 {
-				b.blocker = holder
-			}
+		if isBehind {
+			isWaiting[e.Topic] = true
+		} else if s.Now.Sub(e.At) > waitTimeout {
+			isUnexplained[e.Topic] = true
 		}
-		behind[e.Topic] = b
 	}
 
 	for i, t := range s.Topics {
-		b := behind[t.Name]
-		b.explainsWait = b.explainsWait && !isUnexplained[t.Name]
-		s.Topics[i].behind = b
+		s.Topics[i].isWaitExplained = isWaiting[t.Name] && !isUnexplained[t.Name]
 	}
 	return err
-}
-
-func (b eventsBehind) problem() Problem {
-	e, noun := b.blocker, "failing event"
-	if e.Blocking {
-		noun = "dead letter"
-	}
-	return Problem{
-		Reason: fmt.Sprintf("events that wait for another topic: %d; the first is behind the "+
-			"%s %s of topic %s", b.events, noun, e.ID, e.Topic),
-		Error: operation.MessageError(e.TypeName(), e.Error, false), Key: e.Key,
-		Command: "events show " + e.ID.String(), Page: "event?id=" + e.ID.String(), Blocker: e.ID,
-	}
 }
 
 // findHeldKeys finds the first key that the consumer's messages block. It also takes the messages
@@ -135,9 +144,10 @@ func (c *Consumer) findHeldKeys(ctx context.Context, store *parts.Store, s *Surv
 	blocking := slices.DeleteFunc(page.Messages,
 		func(m inboxstore.DeadMessage) bool { return !m.Blocking })
 	operation.ClearReleased(ctx, store, blocking)
+	tenants := operation.TenantsOf(store)
 	for _, m := range blocking {
 		if m.Blocking {
-			c.held.add(BlockedKeys{1, m.Key, m.ID})
+			c.held.add(BlockedKeys{1, m.Key, tenants.Of(m.TypeName(), m.Headers), m.ID})
 			continue
 		}
 		c.Blocking = max(0, c.Blocking-1)
@@ -155,15 +165,16 @@ func (c *Consumer) findHeldKeys(ctx context.Context, store *parts.Store, s *Surv
 }
 
 // findHeldKeys finds the keys that the queue's dead jobs hold.
-func (q *Queue) findHeldKeys(ctx context.Context, db jobstore.DB) error {
-	holds, err := db.Holds(ctx, q.Queue, maxBlockers)
+func (q *Queue) findHeldKeys(ctx context.Context, store *parts.Store) error {
+	holds, err := store.Jobs.Holds(ctx, q.Queue, maxBlockers)
 	if len(holds) == 0 {
 		return err
 	}
 	first := holds[0]
-	found, err := db.List(ctx, jobstore.Page{After: first.Seq - 1, Limit: 1})
+	found, err := store.Jobs.List(ctx, jobstore.Page{After: first.Seq - 1, Limit: 1})
 	if len(found) > 0 && found[0].Seq == first.Seq {
-		q.held = BlockedKeys{len(holds), first.Key, found[0].ID}
+		tenant := operation.TenantsOf(store).Of("", jobrows.ValuesOf(found[0].Headers))
+		q.held = BlockedKeys{len(holds), first.Key, tenant, found[0].ID}
 	}
 	return err
 }

@@ -18,11 +18,12 @@ type Problem struct {
 	Store   string `json:"store,omitzero"`
 	Subject string `json:"subject"` // such as "queue billing"
 	Reason  string `json:"reason"`
-	Error   string `json:"error,omitzero"` // masked unless it has been cleaned
-	Key     string `json:"key,omitzero"`   // may be personal, so the console leaves it out
-	Command string `json:"command"`        // resolves the problem, or shows its details
-	Page    string `json:"-"`              // in the console, if any
-	General bool   `json:"-"`              // it can affect any key
+	Error   string `json:"error,omitzero"`  // masked unless it has been cleaned
+	Key     string `json:"key,omitzero"`    // may be personal, so the console leaves it out
+	Tenant  string `json:"tenant,omitzero"` // of the blocker that has the key
+	Command string `json:"command"`         // resolves the problem, or shows its details
+	Page    string `json:"-"`               // in the console, if any
+	General bool   `json:"-"`               // it can affect any key
 	// Blocker is the event, message or job for which later work of its key waits, if any.
 	Blocker outbox.ID `json:"blocker,omitzero"`
 

@@ -112,7 +112,7 @@ func (r *Reader) readQueues(
 		}
 		if q.Dead > 0 && !s.OnlyFigures {
 			q.deadError = firstDeadError(ctx, store, name)
-			if err := q.findHeldKeys(ctx, store.Jobs); err != nil {
+			if err := q.findHeldKeys(ctx, store); err != nil {
 				return err
 			}
 		}

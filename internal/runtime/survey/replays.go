@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/received"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
@@ -28,18 +29,19 @@ func pendingReplays(
 	ctx context.Context, store consumerstore.Store, consumer string,
 ) (all []PendingReplay, _ error) {
 	p, seen := consumerstore.ReadWaitingParams{Consumer: consumer, Limit: replayPage},
-		map[string]bool{}
+		map[ordering.Key]bool{}
 	for page := 0; page < maxReplayPages && len(all) == 0; page++ {
 		r, err := store.ReadWaiting(ctx, p)
 		for _, d := range r.Messages {
 			p.After = d.Number
-			if err != nil || !d.Replaying || seen[d.Key] || len(all) == maxReplayKeys {
+			key := operation.MessageOrder(&d)
+			if err != nil || !d.Replaying || seen[key] || len(all) == maxReplayKeys {
 				continue
 			}
 			pending := PendingReplay{ID: d.ID, Type: d.TypeName()}
 			pending.isReserved = isReserved(ctx, store, &d)
 			pending.Cause, err = earlierReplay(ctx, store, d)
-			all, seen[d.Key] = append(all, pending), true
+			all, seen[key] = append(all, pending), true
 		}
 		if err != nil || len(r.Messages) < p.Limit {
 			return all, err
@@ -67,7 +69,8 @@ func earlierReplay(
 			if p.After = earlier.Number; earlier.Number >= d.Number {
 				return nil, nil
 			}
-			if earlier.Replays > 0 && earlier.RecordID() != d.RecordID() {
+			if earlier.Replays > 0 && earlier.RecordID() != d.RecordID() &&
+				operation.MessageOrder(&earlier).IsOrderedWith(operation.MessageOrder(&d)) {
 				return &earlier, nil
 			}
 		}

@@ -29,7 +29,9 @@ type Topic struct {
 	deadError string
 
 	heldByDead BlockedKeys
-	behind     eventsBehind
+	// isWaitExplained reports that some events wait for earlier ones, as do all the old events that
+	// were examined.
+	isWaitExplained bool
 }
 
 // Totals sums up some unpublished events, such as those of a topic, a type or a shard.
@@ -45,8 +47,7 @@ type Totals struct {
 	Retrying               bool          // an old event awaits a retry
 	Oldest                 time.Duration // of the pending events
 	overdue                time.Duration // the longest time since a delayed event was due
-	refusedEvent           outbox.ID     // see EventCount
-	refusedKey             string        // see EventCount
+	refusedKey             BlockedKeys   // see EventCount
 	wasAnswered            bool          // see EventCount
 	parked                 int           // see EventCount
 }
@@ -60,7 +61,7 @@ func (t *Totals) Add(e EventCount, now time.Time) {
 	t.Blocked.add(e.Blocked)
 	t.Retrying = t.Retrying || e.Retrying
 	if t.Refusal == "" && e.Refused > 0 {
-		t.Refusal, t.refusedEvent, t.refusedKey = e.Refusal, e.refusedEvent, e.refusedKey
+		t.Refusal, t.refusedKey = e.Refusal, e.refusedKey
 	}
 	t.NeedsRelease = cmp.Or(t.NeedsRelease, e.NeedsRelease)
 	switch e.State {
@@ -101,12 +102,12 @@ func (r *Reader) readDeadLetters(ctx context.Context, s *Survey) error {
 	if s.OnlyFigures {
 		return nil
 	}
-	holders := map[string]eventstore.EventStatus{} // by key
+	held := holders{}
 	for i, t := range s.Topics {
 		if t.Dead == 0 {
 			continue
 		}
-		first, err := s.Topics[i].findHeldKeys(ctx, r.store, holders)
+		first, err := s.Topics[i].findHeldKeys(ctx, r.store, held)
 		if err != nil {
 			return err
 		}
@@ -115,7 +116,7 @@ func (r *Reader) readDeadLetters(ctx context.Context, s *Survey) error {
 			s.Topics[i].deadError = operation.MessageError(e.TypeName(), e.Error, false)
 		}
 	}
-	return r.findEventsBehind(ctx, s, holders)
+	return r.explainWaits(ctx, s, held)
 }
 
 // tooLarge matches the brokers' errors for an event that a replay alone cannot repair.
@@ -174,17 +175,15 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 			reason = "keys held by a refused event: "
 		}
 		add(fmt.Sprint(reason, t.Refused), "events retry-now"+topic, "pending", false)
-		all[0].Error, all[0].Key, all[0].Blocker = t.Refusal, t.refusedKey, t.refusedEvent
+		all[0].Error, all[0].Blocker = t.Refusal, t.refusedKey.event
+		all[0].Key, all[0].Tenant = t.refusedKey.key, t.refusedKey.tenant
 		all[0].Page += onlyBlocking
 	case t.Oldest > waitTimeout && t.Retrying:
 		add("events have been pending for up to "+operation.Age(t.Oldest)+
 			", and some await a retry", "events retry-now"+topic, "pending", false)
-	case t.Oldest > waitTimeout && t.NeedsRelease == "" && !t.behind.explainsWait:
+	case t.Oldest > waitTimeout && t.NeedsRelease == "" && !t.isWaitExplained:
 		add("events have been pending for up to "+operation.Age(t.Oldest), "events list"+topic,
 			"pending", true)
-	}
-	if t.behind.events > 0 {
-		all = append(all, t.behind.problem())
 	}
 	if t.overdue > waitTimeout {
 		cause := "a transaction may have locked it, or the relay's log has the error"
@@ -226,7 +225,7 @@ func (t Topic) blockedProblems() []Problem {
 	return []Problem{{
 		Reason: fmt.Sprintf("keys that a consumer blocks: %d; fix the handler and replay any "+
 			"parked message, or park the event to release its key", b.count),
-		Command: "events park " + b.event.String(), Key: b.key, Blocker: b.event,
+		Command: "events park " + b.event.String(), Key: b.key, Tenant: b.tenant, Blocker: b.event,
 		Page: "pending?topic=" + url.QueryEscape(t.Name) + onlyBlocking,
 	}}
 }

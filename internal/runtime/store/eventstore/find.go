@@ -3,6 +3,7 @@ package eventstore
 import (
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -32,11 +33,20 @@ type EventStatus struct {
 	NextAt time.Time
 	// Blocking reports whether the event is a dead letter that blocks its key.
 	Blocking bool
+	// KeyTenant is the Tenant of the event's ordering.Key. It is set only for pending events and
+	// blocking dead letters, because no other event holds a key or waits for one.
+	KeyTenant string
 	// OutboxSeq is the seq that a published event had in the outbox, which gives its place in its
 	// key. Only MySQL and SQLite set it, because there Seq counts the events as they are settled.
 	OutboxSeq int64
 	// Omitted is the size of the payload if the search has left it out, and otherwise 0.
 	Omitted int
+}
+
+// Order returns the identity of the event's key. Unlike Item.Order, it has the key's text even if
+// the event is unordered.
+func (e *EventStatus) Order() ordering.Key {
+	return ordering.Key{Tenant: e.KeyTenant, Topic: e.Topic, Text: e.Key}
 }
 
 // DeadLetter converts the status to a DeadLetter.

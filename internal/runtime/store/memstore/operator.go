@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/logs"
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -63,6 +64,9 @@ func (r *memRow) status(state eventstore.State) eventstore.EventStatus {
 		Message: r.Message, Position: r.Position, State: state, At: r.CreatedAt,
 		Attempts: r.Attempts, Error: r.lastError, Replays: r.replays,
 	}
+	if state == eventstore.StatePending {
+		e.KeyTenant = r.Order().Tenant
+	}
 	if r.due.After(time.Now()) {
 		e.NextAt = r.due
 	}
@@ -76,10 +80,14 @@ func (r *memRow) status(state eventstore.State) eventstore.EventStatus {
 func (s *Store) statuses() []eventstore.EventStatus {
 	var all []eventstore.EventStatus
 	for _, d := range s.letters() {
-		all = append(all, eventstore.EventStatus{
+		e := eventstore.EventStatus{
 			Message: d.Message, Position: d.Position, State: eventstore.StateDead, At: d.DiedAt,
 			Attempts: d.Attempts, Error: d.Error, Replays: d.Replays, Blocking: d.Blocking,
-		})
+		}
+		if d.Blocking {
+			e.KeyTenant = ordering.Tenant(d.policy.Scope, d.Headers)
+		}
+		all = append(all, e)
 	}
 	for _, r := range s.rows {
 		if r.diedAt.IsZero() {

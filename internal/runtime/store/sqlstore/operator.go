@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/convert"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
@@ -41,12 +42,14 @@ func (s *Store) FindEvents(
 			Topic: r.Topic, Key: r.Key, Payload: r.Payload, ContentType: r.ContentType,
 			Headers: r.Headers, CausationID: r.CausationID, CreatedAt: r.CreatedAt,
 		})
+		policy, _ := eventstore.ParsePolicy(r.Policy) // the relay reports an unreadable one
 		return eventstore.EventStatus{
 			Message: i.Message, Position: i.Position, State: p.State, At: r.At,
 			Attempts: int32(r.Attempts), Error: r.LastError, Replays: int32(r.Replays),
 			Blocking: r.Blocking, NextAt: r.NextAt,
 			Omitted:   int(r.Size) - len(r.Payload),
 			OutboxSeq: r.OutboxSeq,
+			KeyTenant: ordering.Tenant(policy.Scope, i.Headers),
 		}
 	})
 	return eventstore.FindEventsResult{Events: events}, s.failed("outbox: find events", err)

@@ -40,13 +40,14 @@ BEGIN
 	PERFORM setval(q.tableoid, used + cardinality(numbers)) FROM {sequence} q;
 END $repair$`
 
-// releaseJobs makes the first job of each changed key ready, because that job may have been blocked
-// behind one that now follows it.
+// releaseJobs makes each tenant's first job of each changed key ready, because that job may have
+// been blocked behind one that now follows it. A runner blocks it again if it still has to wait.
 const releaseJobs = `
 	UPDATE %[1]s SET state = 'ready', available_at = greatest(available_at, now())
 	WHERE state = 'blocked' AND seq = ANY (ARRAY(
 		SELECT min(seq) FROM %[1]s WHERE key <> '' AND state IN ('ready', 'blocked')
-		GROUP BY queue, key HAVING max(seq) > used));`
+			AND (queue, key) IN (SELECT queue, key FROM %[1]s WHERE seq > used)
+		GROUP BY queue, key, key_tenant));`
 
 const renumberCopies = `
 	UPDATE %s SET seq = used + n.place FROM unnest(numbers) WITH ORDINALITY AS n(former, place)
