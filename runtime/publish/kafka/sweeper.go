@@ -158,6 +158,7 @@ func (s Sweeper) sweep(ctx context.Context, client *kgo.Client, p eventstore.Wat
 	for _, r := range records {
 		if found, ok := sightingOf(r); ok {
 			found.Topic, found.Key = r.Topic, string(r.Key)
+			found.Headers = string(header(r, headerHeaders))
 			found.Unprotected = s.config.AllowSmallTopics && !r.Attrs.IsTransactional()
 			seen = append(seen, found)
 		}

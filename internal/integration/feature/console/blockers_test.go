@@ -6,10 +6,12 @@ import (
 	"cmp"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // blockers returns the ids that a record's page names as its blockers.
@@ -22,26 +24,34 @@ func (w *world) problemBlockers() []string {
 	return w.get("?all=1").section("problems").all(`class="blocker" href="event\?id=(.*?)"`)
 }
 
-func TestEventNamesTheDeadLetterOfAnotherTopicThatBlocksIt(t *testing.T) {
+func TestEventNamesTheDeadLetterOfItsTopicThatBlocksIt(t *testing.T) {
 	eachEngine(t, "payments", func(w *world) {
 		w.kill(sample.Placed, 1) // has the same key, but does not block it
 		dead := w.kill(sample.Invoiced, 1)
-		first, second := w.enqueue(sample.Reserved, "-0"), w.enqueue(sample.Reserved, "-0")
-		free := w.enqueue(sample.Placed, "-other")
+		first, second := w.enqueue(sample.Invoiced, "-0"), w.enqueue(sample.Invoiced, "-0")
+		passing, free := w.enqueue(sample.Reserved, "-0"), w.enqueue(sample.Invoiced, "-other")
 
 		w.want("first", w.blockers(first), dead)
 		w.want("second", w.blockers(second), dead)
+		w.want("another topic", w.blockers(passing), "[]")
 		w.want("another key", w.blockers(free), "[]")
 		w.want("the dead letter", w.blockers(dead[0]), "[]")
+		w.want("its page", w.get("event?id="+dead[0]).section("behind").ids(), []any{first, second})
 		w.command("events show " + second.String()).has(dead[0] + " (invoice.raised@1, dead)")
-
-		reason := "topic shop.stock: events that wait for another topic: 2; the first is behind " +
-			"the dead letter " + dead[0] + " of topic billing.invoices"
-		w.printStatus().has(reason, "events show "+dead[0])
-		w.want("overview", w.problemBlockers(), []string{dead[0], dead[0]})
+		w.want("overview", w.problemBlockers(), dead)
 
 		w.get("confirm?do=dead+replay&id=" + dead[0]).submit().has("1 of 1")
 		w.want("behind a pending event", w.blockers(second), dead)
+	})
+}
+
+func TestEventNamesTheDelayedEventOfAnotherTopicThatBlocksIt(t *testing.T) {
+	eachEngine(t, "payments", func(w *world) {
+		delayed := w.enqueue(sample.Invoiced, "-0", outbox.After(time.Hour), outbox.HoldingKey())
+		next := w.enqueue(sample.Reserved, "-0")
+
+		w.want("blocker", w.blockers(next), []any{delayed})
+		w.want("behind", w.get("event?id="+delayed.String()).section("behind").ids(), []any{next})
 	})
 }
 
@@ -49,7 +59,7 @@ func TestOldEventsBehindADeadLetterAreNotBlamedOnTheRelay(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "sqlite/payments")
 	w.kill(sample.Invoiced, 1)
-	w.enqueue(sample.Reserved, "-0")
+	w.enqueue(sample.Invoiced, "-0")
 	w.execute("UPDATE outbox SET created_at = " + w.hoursAgo("created_at", 1))
 
 	var status page
@@ -57,7 +67,7 @@ func TestOldEventsBehindADeadLetterAreNotBlamedOnTheRelay(t *testing.T) {
 		status = w.printStatus()
 		return status.all(`(no relay)`) == nil
 	})
-	status.has("events that wait for another topic: 1").lacks("have been pending for")
+	status.has("keys held by a dead letter: 1").lacks("have been pending for")
 }
 
 func TestJobNamesTheJobThatBlocksIt(t *testing.T) {

@@ -172,9 +172,9 @@ func TestServersBrowserNarrowsAGroupAndKeepsItsTicks(t *testing.T) {
 func TestServersBrowserFollowsWaitingWorkToItsBlocker(t *testing.T) {
 	b := newBrowser(newWorld(t, "sqlite/payments"))
 	dead := b.kill(sample.Invoiced, 1)[0]
-	b.enqueue(sample.Reserved, "-0")
+	b.enqueue(sample.Invoiced, "-0")
 
-	b.open("", "events that wait for another topic")
+	b.open("", "keys held by a dead letter")
 	b.click("#problems .blocker")
 	b.sees(dead)
 	b.click("#behind a")

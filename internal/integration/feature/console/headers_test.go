@@ -33,7 +33,7 @@ func (w *world) workOf(tenant, request string) (ids map[string]string) {
 		_, err := consumer.Handle(ctx, m)
 		return err
 	}, func() bool { return slices.Contains(w.listed("dead"), ids["dead"]) })
-	ids["pending"] = enqueue(sample.Reserved)
+	ids["pending"] = enqueue(sample.Invoiced)
 
 	ctx := outbox.ContextWithHeader(w.Context(), "tenant", tenant)
 	job, err := w.EnqueueJob(outbox.ContextWithHeader(ctx, "request-id", request),

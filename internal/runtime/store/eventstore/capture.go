@@ -26,6 +26,7 @@ type Sighting struct {
 	ID          storage.ID
 	Transaction int64  // the id of the transaction that wrote the row
 	Topic, Key  string // if known, they let the sweeper notice overtaken events
+	Headers     string // the event's own, as a JSON object, or ""
 	// Unprotected reports that the record could have overtaken one that was too large: small topics
 	// are allowed, but the record was not written in a transaction of the broker.
 	Unprotected bool

@@ -26,6 +26,9 @@ type Core struct {
 	Capture   CaptureStore
 	Copier    Copier
 	Postgres  Postgres
+
+	// TenantHeader is the header that the catalogue's scope names, or "".
+	TenantHeader string
 }
 
 // Of returns the core of a store's parts.

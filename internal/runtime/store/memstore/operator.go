@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/logs"
-	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -84,8 +83,10 @@ func (s *Store) statuses() []eventstore.EventStatus {
 			Message: d.Message, Position: d.Position, State: eventstore.StateDead, At: d.DiedAt,
 			Attempts: d.Attempts, Error: d.Error, Replays: d.Replays, Blocking: d.Blocking,
 		}
-		if d.Blocking {
-			e.KeyTenant = ordering.Tenant(d.policy.Scope, d.Headers)
+		for _, r := range s.rows {
+			if d.Blocking && r.Position == d.Position {
+				e.KeyTenant = r.Order().Tenant
+			}
 		}
 		all = append(all, e)
 	}

@@ -96,6 +96,8 @@ type Service struct {
 	// Consumer returns an inbox for order.received.
 	Consumer func(name string, handle func(Order) error) inbox.Handler
 	Close    func()
+	// Scope, if a test sets it, separates the tenants' keys in further consumers.
+	Scope outbox.Scope
 }
 
 // Open installs a fixture at an address, which for SQLite is a file name. The payments fixtures
@@ -183,8 +185,12 @@ func bind[Tx, Event any](
 			route := inbox.RouteTo(func(_ context.Context, _ Tx, _ *outbox.Message, o Order) error {
 				return handle(o)
 			})
+			config := inbox.Config{MaxAttempts: 1, OnFailure: inbox.PolicyPark, Scope: s.Scope}
+			if s.Scope.Header != "" {
+				config.Propagate, config.TenantKeys = []string{s.Scope.Header}, []string{Placed.Name}
+			}
 			return inbox.New(name, store, map[string]inbox.Route[Tx]{Placed.String(): route}).
-				Configure(inbox.Config{MaxAttempts: 1, OnFailure: inbox.PolicyPark})
+				Configure(config)
 		}
 	}
 	return s
