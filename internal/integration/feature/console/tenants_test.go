@@ -76,7 +76,7 @@ func (w *world) captureFor(tenant string) string {
 
 // holdFor stores a message with the key 42 that fails until its next retry, and one behind it.
 func (w *world) holdFor(tenant string, delay time.Duration) (ids []string) {
-	h := w.Consumer("capturer", func(sample.Order) error { return nil })
+	h := w.Consumer("capturer", func(sample.Order) error { return errors.New("no stock") })
 	retrier := inbox.NewRetrier(h, inbox.RetryConfig{Attempt: func(
 		ctx context.Context, m *outbox.Message, _ int,
 	) (inbox.Outcome, time.Duration, error) {
@@ -95,7 +95,8 @@ func (w *world) holdFor(tenant string, delay time.Duration) (ids []string) {
 	}
 
 	w.must(h.(inbox.Maintained).Upkeep(w.Context()))
-	n, err := retrier.Store(w.Context(), all[0], errors.New("no stock"), delay, all[1])
+	_, cause := h.Handle(w.Context(), all[0])
+	n, err := retrier.Store(w.Context(), all[0], cause, delay, all[1])
 	w.must(err)
 	w.want("stored", n, 2)
 	return ids
@@ -112,7 +113,8 @@ func TestListsShowAndSelectTenants(t *testing.T) {
 		} {
 			want := []string{own[list]}
 			w.get(list).has("<th>Tenant</th>", ">south<").lacks("<img/id")
-			w.want(list, w.post("search", "list="+list+"&tenant="+url.QueryEscape(tenant)).ids(), want)
+			found := w.post("search", "list="+list+"&tenant="+url.QueryEscape(tenant))
+			w.want(list, found.ids(), want)
 			link := w.get("event?id=" + own[list]).lacks("<img/id").all(`href="(\w+\?tenant=.*?)"`)
 			w.want("link", w.listed(link[0]), want)
 
@@ -193,7 +195,8 @@ func TestHistoryFollowsOneTenantsKey(t *testing.T) {
 func TestEventWaitsOnlyForItsOwnTenant(t *testing.T) {
 	eachScopedEngine(t, func(w *world) {
 		dead := w.killFor(sample.Invoiced, "north", "south")
-		north, south := w.enqueueFor("north", sample.Invoiced), w.enqueueFor("south", sample.Invoiced)
+		north := w.enqueueFor("north", sample.Invoiced)
+		south := w.enqueueFor("south", sample.Invoiced)
 		west := w.enqueueFor("west", sample.Invoiced)
 
 		w.want("north", w.blockers(north), dead[:1])

@@ -41,6 +41,7 @@ func New(c *Catalogue, instance *eventstore.Instance, e Engine, generated any) *
 		Instance: instance, Relay: s, Operator: s, Named: s, Processes: s,
 		Lister: s, Delays: s, Renamer: s, StoreList: s, Indexes: e, Reconcile: e,
 		Scope: c.Settings.Scope, Catalogue: generated,
+		TenantHeader: c.Settings.Scope.Header,
 	}
 
 	if c.Settings.HasConsumers {

@@ -187,7 +187,9 @@ func bind[Tx, Event any](
 			})
 			config := inbox.Config{MaxAttempts: 1, OnFailure: inbox.PolicyPark, Scope: s.Scope}
 			if s.Scope.Header != "" {
-				config.Propagate, config.TenantKeys = []string{s.Scope.Header}, []string{Placed.Name}
+				config.MaxAttempts = 10 // so that a failed message can wait
+				config.Propagate = []string{s.Scope.Header}
+				config.TenantKeys = []string{Placed.Name}
 			}
 			return inbox.New(name, store, map[string]inbox.Route[Tx]{Placed.String(): route}).
 				Configure(config)
