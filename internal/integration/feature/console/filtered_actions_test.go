@@ -112,13 +112,24 @@ func TestEveryActionChangesTheRowsThatEachFilterLists(t *testing.T) {
 	})
 }
 
+// needingAScope exempts those of some filters and flags that the fixtures' catalogues refuse.
+func needingAScope(names []string) map[string]string {
+	exempt := map[string]string{}
+	for _, name := range names {
+		if name == "tenant" || name == "all-tenants" {
+			exempt[name] = "it needs a scope, so tenants_test.go has its cases"
+		}
+	}
+	return exempt
+}
+
 // casesOf returns the cases for the filters that a list declares.
 func (p *population) casesOf(list string, declared declaredList, one row) (all []consoleCase) {
 	cases := p.consoleCases(list, one)
 	maps.DeleteFunc(cases, func(filter string, _ []consoleCase) bool {
 		return !slices.Contains(declared.filters, filter)
 	})
-	members.Cover(p, declared.filters, cases, nil)
+	members.Cover(p, declared.filters, cases, needingAScope(declared.filters))
 
 	for _, filter := range declared.filters {
 		if p.canFilterBy(filter) {

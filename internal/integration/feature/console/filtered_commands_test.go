@@ -143,7 +143,7 @@ func (p *population) flagCases(line string, rows []row) []flagCase {
 			}
 		}
 	}
-	members.Cover(p, flags, tested, nil)
+	members.Cover(p, flags, tested, needingAScope(flags))
 	return cases
 }
 

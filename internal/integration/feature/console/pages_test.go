@@ -51,7 +51,7 @@ func TestEventPageLinksCausesEffectsAndWaitingEvents(t *testing.T) {
 		w.drain(func(context.Context, *outbox.Message) error { return nil })
 		id := w.enqueue(sample.Invoiced, "a", outbox.WithCausation(cause))
 		w.kill(sample.Invoiced, 0)
-		behind := w.enqueue(sample.Reserved, "a")
+		behind := w.enqueue(sample.Invoiced, "a")
 		effect := w.enqueue(sample.Reserved, "b", outbox.WithCausation(id), outbox.After(time.Hour))
 		for _, all := range []string{"", "&all=1"} {
 			p := w.get("event?id=" + id.String() + all).has("blocks key")

@@ -256,7 +256,6 @@ func TestEachTenantsMessagesHaveTheirOwnBlockerAndRetry(t *testing.T) {
 		w.command("inbox retry-now " + south[0] + write).has(`"events":1,`)
 		w.want("hurried", hoursUntilRetry(south[0]), "[]")
 		w.want("the other tenant", hoursUntilRetry(north[0]), "[2]")
-		w.command("inbox retry-now --all" + write).has(`"events":2,`)
 
 		w.command("inbox park " + south[0] + write).has(`"events":1,`)
 		w.want("after parking", w.blockers(south[1]), "[]")

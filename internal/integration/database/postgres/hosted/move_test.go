@@ -277,6 +277,18 @@ func TestJobsEnqueuedBeforeTheSequenceIsRaisedKeepTheirOrder(t *testing.T) {
 	m.want(run(), "123456")
 }
 
+func TestRepairReleasesTheFirstJobOfEachTenant(t *testing.T) {
+	t.Parallel()
+	m := newMoved(t, "")
+	m.enqueueJobs("12")
+	m.exec("UPDATE job SET key_tenant = 'tenant ' || seq, state = 'blocked'")
+	m.setSequences(1)
+	m.enqueueJobs("3")
+
+	m.command(repair, operate.ExitOK, "raised")
+	m.want(m.text("SELECT count(*) FROM job WHERE state = 'blocked'"), "0")
+}
+
 func TestFinishedJobsAboveTheSequenceStopNoQueue(t *testing.T) {
 	t.Parallel()
 	m := newMoved(t, "")
