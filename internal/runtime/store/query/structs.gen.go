@@ -606,6 +606,7 @@ type InsertKeyParams struct {
 	Fingerprint []byte
 	Response    []byte
 	TtlUs       int64
+	IsCopy      bool
 }
 
 type InsertRelayParams struct {
@@ -710,7 +711,7 @@ type ListDeadMessagesRow struct {
 	Replaying   bool
 	Replays     int
 	ReplayID    storage.ID
-	KeyTenant   string // only on PostgreSQL and MySQL
+	KeyTenant   string
 }
 
 type ListDueJobsParams struct {
@@ -1138,6 +1139,7 @@ type ReadKeyRow struct {
 	Fingerprint []byte
 	Response    []byte
 	Live        bool
+	IsCopy      bool
 }
 
 type ReadKeyExpiryRow = ListKeyExpiriesRow
