@@ -78,12 +78,13 @@ func TestRunOnceLeavesAFailedEventToTheNextRun(t *testing.T) {
 func TestRunOnceEndsWhileAnEventWaitsForItsKey(t *testing.T) {
 	const (
 		moved = "UPDATE outbox SET topic = 'other' WHERE seq = 2"
-		died  = "UPDATE outbox SET available_at = 9223372036854775807, died_at = 1 WHERE seq = 1"
+		died  = "UPDATE outbox SET available_at = 9223372036854775807, died_at = 1, " +
+			"last_error = 'refused' WHERE seq = 1"
 	)
 	for name, changes := range map[string][]string{
-		"behind a failed event of another topic": {moved},
+		"beside a failed event of another topic": {moved},
 		"behind a dead letter":                   {died},
-		"behind a dead letter of another topic":  {moved, died},
+		"beside a dead letter of another topic":  {moved, died},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate.Test(t, func(w *simulate.World) {
