@@ -63,6 +63,9 @@ func (r *memRow) status(state eventstore.State) eventstore.EventStatus {
 		Message: r.Message, Position: r.Position, State: state, At: r.CreatedAt,
 		Attempts: r.Attempts, Error: r.lastError, Replays: r.replays,
 	}
+	if state == eventstore.StatePending {
+		e.KeyTenant = r.Order().Tenant
+	}
 	if r.due.After(time.Now()) {
 		e.NextAt = r.due
 	}
@@ -76,10 +79,16 @@ func (r *memRow) status(state eventstore.State) eventstore.EventStatus {
 func (s *Store) statuses() []eventstore.EventStatus {
 	var all []eventstore.EventStatus
 	for _, d := range s.letters() {
-		all = append(all, eventstore.EventStatus{
+		e := eventstore.EventStatus{
 			Message: d.Message, Position: d.Position, State: eventstore.StateDead, At: d.DiedAt,
 			Attempts: d.Attempts, Error: d.Error, Replays: d.Replays, Blocking: d.Blocking,
-		})
+		}
+		for _, r := range s.rows {
+			if d.Blocking && r.Position == d.Position {
+				e.KeyTenant = r.Order().Tenant
+			}
+		}
+		all = append(all, e)
 	}
 	for _, r := range s.rows {
 		if r.diedAt.IsZero() {
