@@ -9,10 +9,13 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	payments "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/integration/database/mysql/watchedpool"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -234,4 +237,40 @@ func TestUpkeepKeepsTheLocksThatWereUsedRecently(t *testing.T) {
 	w.must(err)
 	w.equal("recent locks", w.count("outbox_key WHERE place > 0"), 2*len(list))
 	w.equal("some are pruned", w.count("outbox_key") < 110_000, true)
+}
+
+// orderer is a handler that enqueues through its transaction, which has a store without a pool.
+type orderer func(context.Context, payments.CapturerTx) error
+
+func (o orderer) HandleChargeCreatedV1(
+	ctx context.Context, tx payments.CapturerTx, _ payments.ChargeCreatedV1,
+) error {
+	return o(ctx, tx)
+}
+
+func TestAHandlersOwnEnqueueIsPlacedAtItsCommit(t *testing.T) {
+	t.Parallel()
+	w := worldIn(t, mysqlenv.New(t), "payments")
+	store := payments.NewStore(w.pool)
+	capture := func(charge byte) payments.PaymentCaptureV1 {
+		return payments.PaymentCaptureV1{ChargeID: [16]byte{charge}, AccountID: [16]byte{9}}
+	}
+
+	var last jobs.Ref
+	consumer := payments.NewCapturer(store, orderer(
+		func(ctx context.Context, tx payments.CapturerTx) (err error) {
+			last, err = tx.EnqueuePaymentCaptureV1(ctx, capture(2))
+			w.must(store.Transact(t.Context(), func(rival *sql.Tx) error {
+				_, err := store.EnqueuePaymentCaptureV1(t.Context(), rival, capture(1))
+				return err
+			}))
+			return err
+		}))
+	_, err := consumer.Handle(t.Context(),
+		outboxtest.Message(t, payments.ChargeCreatedV1{ChargeID: [16]byte{2}}))
+	w.must(err)
+
+	w.equal("jobs", w.count("job"), 2)
+	isLast := fmt.Sprintf("id = X'%x' AND seq = (SELECT MAX(seq) FROM job)", last.ID[:])
+	w.equal("the handler's job is last", w.count("job WHERE "+isLast), 1)
 }

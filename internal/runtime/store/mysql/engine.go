@@ -39,7 +39,8 @@ type engine struct {
 	portable.Store
 	sql      *queries.Statements
 	pool     *sql.DB
-	server   *innodb.Server
+	server   *innodb.Server // nil without a pool
+	keyLocks *innodb.KeyLocks
 	db       *operations // for reads
 	flushes  atomic.Bool // see ReadDurable
 	checked  sqlstore.SchemaCheck
@@ -71,7 +72,8 @@ func Detached(c Catalogue, generated any) *sqlstore.Store {
 }
 
 func newEngine(c Catalogue) *engine {
-	s := &engine{sql: c.sql}
+	names := c.Settings.Names
+	s := &engine{sql: c.sql, keyLocks: innodb.NewKeyLocks(names.Outbox, names.Jobs)}
 	s.Store = portable.New(c.Catalogue, s)
 	return s
 }

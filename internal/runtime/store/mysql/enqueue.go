@@ -17,7 +17,7 @@ func (s *engine) Insert(ctx context.Context, untyped any, rows []storage.Row) er
 	if err != nil {
 		return err
 	}
-	if err := s.server.OrderEvents(ctx, tx, eventstore.OrderingKeys(rows)); err != nil {
+	if err := s.keyLocks.OrderEvents(ctx, tx, eventstore.OrderingKeys(rows)); err != nil {
 		return err
 	}
 

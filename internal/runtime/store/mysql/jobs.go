@@ -56,7 +56,7 @@ func (d jobDB) Check(ctx context.Context) error {
 func (d jobDB) on(conn innodb.Querier) jobstore.Statements { return d.s.jobsIn(conn) }
 
 func (q jobQueries) LockKeys(ctx context.Context, keys []ordering.Key) error {
-	return q.s.failed("jobs: enqueue", q.s.server.OrderJobs(ctx, q.db.conn.Querier, keys))
+	return q.s.failed("jobs: enqueue", q.s.keyLocks.OrderJobs(ctx, q.db.conn.Querier, keys))
 }
 
 func (d jobDB) PruneKeyLocks(ctx context.Context) error {

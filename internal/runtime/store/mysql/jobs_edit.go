@@ -29,7 +29,7 @@ func (d jobDB) Overflow(ctx context.Context, read jobstore.Read) error {
 func (q jobQueries) Guard(ctx context.Context, lock int) (jobstore.Guard, error) {
 	g := jobstore.Guard{
 		Locked: true, Snapshot: innodb.MayHaveSnapshot(q.conn), ConflictLocks: true,
-		PlacesAtCommit: q.s.server.PlacesJobsAtCommit(q.conn),
+		PlacesAtCommit: q.s.keyLocks.PlacesJobsAtCommit(q.conn),
 	}
 	if lock == 0 {
 		return g, nil

@@ -50,7 +50,7 @@ func hurry(db Queries, ctx context.Context, numbers []int64) (int64, error) {
 		return 0, err
 	}
 	backoffs, err := db.HurryBackoffs(ctx, numbers)
-	return max(holds, backoffs), err
+	return holds + backoffs, err
 }
 
 // passedLines returns the parameter passed of ListHeldByKey.

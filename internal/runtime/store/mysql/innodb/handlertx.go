@@ -46,7 +46,7 @@ func (s *Server) begin(
 		end, stop := handlertx.Expire(ctx, tx)
 		defer stop()
 		defer func() { _ = tx.Rollback() }() // without effect after a commit
-		own.tx, own.places.server = tx, s
+		own.tx, own.places.mayCheckSnapshots = tx, s.settings.Load().checksSnapshots()
 		mysqlwatch.Do(conn.Conn, func(c *mysqlwatch.Conn) { c.Hook = &own.places })
 		running.Store(tx, own)
 		defer running.Delete(tx)

@@ -2,7 +2,6 @@ package innodb
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"database/sql"
@@ -30,6 +29,7 @@ func hashKey(parts ...string) keyHash {
 // orderedTable is the outbox or the table of jobs.
 type orderedTable struct {
 	name    string
+	prefix  string // of its catalogue's outbox_key and outbox_slow
 	hasJobs bool
 }
 
@@ -43,66 +43,81 @@ func (t orderedTable) hashes(k ordering.Key) (own, shared keyHash) {
 	return hashKey("event", k.Tenant, k.Topic, k.Text), hashKey("events", k.Text)
 }
 
+// KeyLocks orders the events and jobs of one catalogue. It needs no Server, because a handler
+// enqueues through a store without a pool.
+type KeyLocks struct {
+	events, jobs orderedTable
+	rights       renumberRights // in users' transactions
+}
+
+// NewKeyLocks returns the locks for tables with the given prefixes.
+func NewKeyLocks(outbox, jobs string) *KeyLocks {
+	return &KeyLocks{
+		events: orderedTable{name: outbox + "outbox", prefix: outbox},
+		jobs:   orderedTable{name: jobs + "job", prefix: outbox, hasJobs: true},
+	}
+}
+
 // OrderEvents must precede the INSERT of events with the given keys. Their seqs then follow those
 // of every writer of the keys that commits earlier.
-func (s *Server) OrderEvents(ctx context.Context, conn Querier, keys []ordering.Key) error {
-	return s.order(ctx, conn, orderedTable{name: s.prefix + "outbox"}, keys)
+func (k *KeyLocks) OrderEvents(ctx context.Context, conn Querier, keys []ordering.Key) error {
+	return k.order(ctx, conn, k.events, keys)
 }
 
 // OrderJobs is OrderEvents for jobs.
-func (s *Server) OrderJobs(ctx context.Context, conn Querier, keys []ordering.Key) error {
-	return s.order(ctx, conn, s.jobTable(), keys)
-}
-
-func (s *Server) jobTable() orderedTable {
-	return orderedTable{name: cmp.Or(s.prefixes.jobs, s.prefix) + "job", hasJobs: true}
+func (k *KeyLocks) OrderJobs(ctx context.Context, conn Querier, keys []ordering.Key) error {
+	return k.order(ctx, conn, k.jobs, keys)
 }
 
 // PlacesJobsAtCommit reports whether OrderJobs has left its locks to the commit of conn.
-func (s *Server) PlacesJobsAtCommit(conn Querier) bool {
+func (k *KeyLocks) PlacesJobsAtCommit(conn Querier) bool {
 	p := placesOf(conn)
 	if p == nil {
 		return false
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.find(s.jobTable()) != nil
+	return p.find(k.jobs) != nil
 }
 
 // order leaves the locks to the commit if the store will see it, and otherwise takes them now. It
 // does not remember the latter for the next call, because a rollback to a savepoint can release
 // them.
-func (s *Server) order(
+func (k *KeyLocks) order(
 	ctx context.Context, conn Querier, t orderedTable, keys []ordering.Key,
 ) error {
 	if len(keys) == 0 {
 		return nil
 	}
 	own, shared := make([]keyHash, len(keys)), make([]keyHash, len(keys))
-	for n, k := range keys {
-		own[n], shared[n] = t.hashes(k)
+	for n, key := range keys {
+		own[n], shared[n] = t.hashes(key)
 	}
 
 	tx, mayWait := conn.(*sql.Tx)
 	if mayWait {
+		rights := &k.rights
+		if running := ownTxOf(tx); running != nil {
+			rights = &running.server.rights
+		}
 		var err error
-		if mayWait, err = s.mayRenumber(ctx, conn, t); err != nil {
+		if mayWait, err = rights.allow(ctx, conn, t); err != nil {
 			return err
 		}
 	}
-	if p := placesOf(conn); mayWait && p != nil && p.server.prefix == s.prefix {
+	if p := placesOf(conn); mayWait && p != nil {
 		p.add(t, own, shared)
 		return nil
 	}
 
-	p := &places{server: s, tx: tx}
+	p := &places{tx: tx, mayCheckSnapshots: true}
 	offer := &mysqlwatch.Offer{Hook: p}
 	if mayWait {
 		ctx = offer.In(ctx)
 	}
 	// The seqs are not known yet, so the next writer that locks at its commit renumbers its rows.
 	locks := sorted(appendLocks(nil, own, math.MaxInt64))
-	_, err := s.lockKeys(ctx, Latest{conn}, locks, "VALUES(place)")
+	_, err := lockKeys(ctx, Latest{conn}, t.prefix, locks, "VALUES(place)")
 	if offer.IsAccepted {
 		hooked.Store(tx, p)
 		p.add(t, own, shared)
@@ -134,8 +149,8 @@ const maxLockedKeys = 5000
 
 // lockKeys takes locks in their order, and sets the column place of an existing row to an
 // expression. It reports whether that expression has called LAST_INSERT_ID.
-func (s *Server) lockKeys(
-	ctx context.Context, conn Querier, locks []keyLock, place string,
+func lockKeys(
+	ctx context.Context, conn Querier, prefix string, locks []keyLock, place string,
 ) (hasSetID bool, _ error) {
 	for chunk := range slices.Chunk(locks, maxLockedKeys) {
 		if err := ctx.Err(); err != nil {
@@ -144,7 +159,7 @@ func (s *Server) lockKeys(
 		values := convert.Map(chunk, func(l keyLock) string {
 			return fmt.Sprintf("(X'%x', %d, UNIX_TIMESTAMP())", l.hash, l.place)
 		})
-		result, err := conn.ExecContext(ctx, "INSERT INTO `"+s.prefix+"outbox_key` "+
+		result, err := conn.ExecContext(ctx, "INSERT INTO `"+prefix+"outbox_key` "+
 			"(hash, place, used_at) VALUES "+strings.Join(values, ", ")+
 			" ON DUPLICATE KEY UPDATE place = "+place+", used_at = VALUES(used_at)")
 		switch {

@@ -20,8 +20,9 @@ var hooked sync.Map
 // places has the keys of a transaction whose commit the store sees, and the rows that the
 // transaction has inserted for them. It implements mysqlwatch.Hook.
 type places struct {
-	server *Server
-	tx     *sql.Tx // nil if the store has begun it
+	tx *sql.Tx // nil if the store has begun it
+	// mayCheckSnapshots is set unless innodb_snapshot_isolation is known to be off.
+	mayCheckSnapshots bool
 
 	mu     sync.Mutex
 	tables []*placedTable
@@ -133,17 +134,35 @@ func (p *places) BeforeCommit(ctx context.Context, run mysqlwatch.Exec) error {
 	}
 
 	conn := execOnly{exec: run}
-	isOvertaken, err := p.lock(ctx, conn, tables)
+	isOvertaken, err := p.lockAll(ctx, conn, tables)
 	if err != nil || !isOvertaken {
 		return err
 	}
 	for _, t := range tables {
-		if t.rows, err = t.renumber(ctx, conn, p.server.prefix, t.rows); err != nil {
+		if t.rows, err = t.renumber(ctx, conn, t.rows); err != nil {
 			return fmt.Errorf("outbox: give the rows of %s their places: %w", t.name, err)
 		}
 	}
-	_, err = p.lock(ctx, conn, tables) // records the new places
+	_, err = p.lockAll(ctx, conn, tables) // records the new places
 	return err
+}
+
+// lockAll calls lock for each catalogue that has its own outbox_key, in the order of their names.
+func (p *places) lockAll(
+	ctx context.Context, conn Querier, tables []*placedTable,
+) (isAnyOvertaken bool, _ error) {
+	byPrefix := map[string][]*placedTable{}
+	for _, t := range tables {
+		byPrefix[t.prefix] = append(byPrefix[t.prefix], t)
+	}
+	for _, prefix := range slices.Sorted(maps.Keys(byPrefix)) {
+		isOvertaken, err := p.lock(ctx, conn, byPrefix[prefix])
+		if err != nil {
+			return false, err
+		}
+		isAnyOvertaken = isAnyOvertaken || isOvertaken
+	}
+	return isAnyOvertaken, nil
 }
 
 // lock locks the keys and records the transaction's last seq in each. It reports whether a key may
@@ -162,7 +181,7 @@ func (p *places) lock(ctx context.Context, conn Querier, tables []*placedTable) 
 	}
 
 	// Another transaction may have written a row since this one's snapshot.
-	if isOwn := p.tx == nil; !isOwn || p.server.settings.Load().checksSnapshots() {
+	if p.mayCheckSnapshots {
 		conn = Latest{conn}
 	}
 
@@ -170,7 +189,7 @@ func (p *places) lock(ctx context.Context, conn Querier, tables []*placedTable) 
 	place := "IF(" + strings.Join(overtaken, " OR ") +
 		", LAST_INSERT_ID(VALUES(place)), VALUES(place))"
 	locks := slices.Concat(sorted(own), sorted(shared))
-	isOvertaken, err := p.server.lockKeys(ctx, conn, locks, place)
+	isOvertaken, err := lockKeys(ctx, conn, tables[0].prefix, locks, place)
 
 	mayBePruned := func(t *placedTable) bool { return elapsedSince(t.began) > trustedKeyLocks }
 	return isOvertaken || slices.ContainsFunc(tables, mayBePruned), err

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/store/convert"
@@ -19,7 +20,7 @@ import (
 // Only an INSERT can draw a seq. So renumber inserts a placeholder for each row, deletes it, and
 // moves the row there. A row that a rollback to a savepoint has removed matches nothing.
 func (t orderedTable) renumber(
-	ctx context.Context, conn Querier, outboxPrefix string, rows []insertedRow,
+	ctx context.Context, conn Querier, rows []insertedRow,
 ) (moved []insertedRow, _ error) {
 	began := time.Now()
 	for chunk := range slices.Chunk(rows, maxJoinedRows) {
@@ -50,7 +51,7 @@ func (t orderedTable) renumber(
 	last := moved[len(moved)-1]
 	return moved, exec(ctx, conn, fmt.Sprintf("INSERT INTO `%soutbox_slow` (first_seq, last_seq) "+
 		"VALUES (%d, %d + %d * @@auto_increment_increment)",
-		outboxPrefix, moved[0].first, last.first, last.n))
+		t.prefix, moved[0].first, last.first, last.n))
 }
 
 // insertPlaceholders returns an INSERT of rows that nothing would publish or run.
@@ -93,9 +94,12 @@ func (t orderedTable) move(ctx context.Context, conn Querier, rows []insertedRow
 		"SET t.seq = "+newSeq+" WHERE t.attempts = 0")
 }
 
-// mayRenumber reports whether the role has the rights that renumber needs. It asks the server once.
-func (s *Server) mayRenumber(ctx context.Context, conn Querier, t orderedTable) (bool, error) {
-	if known, ok := s.renumbers.Load(t.name); ok {
+// renumberRights remembers, for each table, whether a role has the rights that renumber needs.
+type renumberRights struct{ byTable sync.Map }
+
+// allow asks the server at its first call for a table.
+func (r *renumberRights) allow(ctx context.Context, conn Querier, t orderedTable) (bool, error) {
+	if known, ok := r.byTable.Load(t.name); ok {
 		return known.(bool), nil
 	}
 	err := exec(ctx, conn, "UPDATE `"+t.name+"` SET seq = seq WHERE FALSE LIMIT 1")
@@ -105,6 +109,6 @@ func (s *Server) mayRenumber(ctx context.Context, conn Querier, t orderedTable) 
 	if err != nil && !is(err, tableDenied, columnDenied) {
 		return false, err
 	}
-	s.renumbers.Store(t.name, err == nil)
+	r.byTable.Store(t.name, err == nil)
 	return err == nil, nil
 }

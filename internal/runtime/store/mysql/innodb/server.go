@@ -31,8 +31,7 @@ type Server struct {
 	isMariaDB atomic.Pointer[bool] // nil until known
 	inspected atomic.Int64         // primary.changes when the settings were read
 
-	renumbers sync.Map // by table: whether the role has the rights to renumber its rows
-
+	rights   renumberRights
 	watcher  *silence.Watcher
 	primary  primary
 	kept     keptConns

@@ -92,8 +92,9 @@ func (c *Conn) endHook() {
 }
 
 var (
-	commits = regexp.MustCompile(`(?is)^` + comments + `(?:(?:COMMIT|START\s+TRANSACTION|TRUNCATE|` +
-		`CREATE|ALTER|DROP|RENAME|LOCK|ANALYZE\s+TABLE|CHECK|OPTIMIZE|REPAIR|FLUSH|GRANT|REVOKE)\b|` +
+	commits = regexp.MustCompile(`(?is)^` + comments +
+		`(?:(?:COMMIT|START\s+TRANSACTION|TRUNCATE|CREATE|ALTER|DROP|RENAME|LOCK|` +
+		`ANALYZE\s+TABLE|CHECK|OPTIMIZE|REPAIR|FLUSH|GRANT|REVOKE)\b|` +
 		`BEGIN(?:\s+WORK)?\s*;?\s*$|SET\b.*\bAUTOCOMMIT\b)`)
 	staysOpen = regexp.MustCompile(`(?is)^` + comments +
 		`(?:(?:CREATE|DROP)\s+(?:OR\s+REPLACE\s+)?TEMPORARY|DROP\s+PREPARE)\b`)
