@@ -18,7 +18,8 @@ var errRefused = errors.New("the broker refuses this event")
 // It passes echoes to the checks.
 type refusingTransport struct {
 	*outboxkafka.Transport
-	w *world
+	w      *world
+	refuse func(*outbox.Message) error
 }
 
 func (t refusingTransport) Publisher(
@@ -28,19 +29,20 @@ func (t refusingTransport) Publisher(
 	if err != nil {
 		return nil, err
 	}
-	return refusingPublisher{p.(transporttest.ClosingPublisher), t.w}, nil
+	return refusingPublisher{p.(transporttest.ClosingPublisher), t.w, t.refuse}, nil
 }
 
 type refusingPublisher struct {
 	transporttest.ClosingPublisher
-	w *world
+	w      *world
+	refuse func(*outbox.Message) error
 }
 
 func (p refusingPublisher) Publish(ctx context.Context, m *outbox.Message) error {
 	if m.Topic == echoTopic {
 		return p.w.receiveEcho(m)
 	}
-	if err := p.w.refusalOf(m); err != nil {
+	if err := p.refuse(m); err != nil {
 		return err
 	}
 	return p.ClosingPublisher.Publish(ctx, m)
@@ -55,7 +57,7 @@ func (p refusingPublisher) PublishBatch(ctx context.Context, batch []*outbox.Mes
 			errs[n] = p.w.receiveEcho(m)
 			continue
 		}
-		errs[n] = p.w.refusalOf(m)
+		errs[n] = p.refuse(m)
 		if errs[n] == nil {
 			accepted, places = append(accepted, m), append(places, n)
 		}

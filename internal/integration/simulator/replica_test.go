@@ -23,6 +23,7 @@ import (
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/stores"
+	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
 const (
@@ -117,21 +118,11 @@ func (w *world) config(r *replica) service.Config {
 		c.Subscriber.MaxRetryDelay, c.Relay.MaxRetryDelay = 2*tick, 2*tick
 		c.Relay.Lease, c.Subscriber.DrainTimeout = 6*time.Second, 2*time.Second
 	}
-	if w.Local {
-		c.Transport = outboxlocal.NewTransport(outboxlocal.TransportConfig{
-			Publisher: outboxlocal.PublisherConfig{Independent: w.Independent, Logger: w.log},
-		})
-		if w.Emits {
-			c.Transport = echoingTransport{c.Transport.(*outboxlocal.Transport), w}
-		}
-	} else {
-		login := kgo.SASL(brokerLogin.AsMechanism())
-		c.Transport = outboxkafka.NewTransport(
-			[]kgo.Opt{kgo.SeedBrokers(w.brokers...), kgo.Dialer(w.dialer(r)), login},
-			outboxkafka.TransportConfig{Partitions: 2})
-		if w.Refusals || w.Emits {
-			c.Transport = refusingTransport{c.Transport.(*outboxkafka.Transport), w}
-		}
+	c.Transport = w.transport(r)
+	if kafka, ok := c.Transport.(*outboxkafka.Transport); ok && (w.Refusals || w.Emits) {
+		c.Transport = refusingTransport{kafka, w, w.refusalOf}
+	} else if w.Emits {
+		c.Transport = echoingTransport{c.Transport.(*outboxlocal.Transport), w}
 	}
 	if w.Stores == 1 {
 		s := w.databases[0].store
@@ -159,6 +150,19 @@ func (w *world) config(r *replica) service.Config {
 		},
 	}
 	return c
+}
+
+// transport returns the transport of a replica, or of the operator's commands if r is nil.
+func (w *world) transport(r *replica) transport.Transport {
+	if w.Local {
+		return outboxlocal.NewTransport(outboxlocal.TransportConfig{
+			Publisher: outboxlocal.PublisherConfig{Independent: w.Independent, Logger: w.log},
+		})
+	}
+	login := kgo.SASL(brokerLogin.AsMechanism())
+	return outboxkafka.NewTransport(
+		[]kgo.Opt{kgo.SeedBrokers(w.brokers...), kgo.Dialer(w.dialer(r)), login},
+		outboxkafka.TransportConfig{Partitions: 2})
 }
 
 // link returns the name under which a replica, or the operator if r is nil, opens a database.

@@ -25,7 +25,7 @@ func (w *trial) checkStored(answerer, label string) {
 // checkOutcome makes the checks that follow every story.
 func (w *trial) checkOutcome() {
 	for _, from := range []string{
-		"outbox", "outbox_delayed", "outbox_dead", "inbox_dead", "inbox_hold",
+		"outbox", "outbox_delayed", "outbox_dead", "inbox_dead", "inbox_hold", "inbox_backoff",
 		"job WHERE state <> 'done'",
 	} {
 		w.awaitRows(0, from)

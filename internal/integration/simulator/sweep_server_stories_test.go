@@ -72,6 +72,7 @@ var eventStories = []story{
 	{name: "correction", run: correction, inbox: parking(inbox.Config{})},
 	{name: "held-key", run: heldKey, inbox: parking(inbox.Config{})},
 	{name: "held-key-in-sets", run: heldKey, inbox: parking(inbox.Config{Set: 10})},
+	{name: "tenants", run: tenantsOfOneKey, inbox: withTenantKeys},
 	{name: "lone-messages", run: loneMessages, inbox: inbox.Config{Batch: 10}},
 	{name: "crashed-replay", run: crashedReplay, inbox: parking(inbox.Config{})},
 }
@@ -86,6 +87,7 @@ var jobStories = []story{
 	{name: "key-backlog", run: backlogOfKey, startsStopped: true},
 	{name: "keyed-jobs", run: keyedJobs},
 	{name: "held-jobs", run: heldJobs, withoutHooks: true},
+	{name: "tenants-jobs", run: jobsOfTenants, withoutHooks: true},
 	{
 		name: "limited-jobs", run: limitedJobs,
 		jobQueue: jobs.Queue{Limit: 1, Rate: jobs.Rate{Jobs: 2, Per: time.Second}},

@@ -62,12 +62,26 @@ const noteTopic = "notes"
 
 func (n note) EventKey() string { return n.Label[:min(1, len(n.Label))] }
 
+// tenantsKey is the key that belongs to its tenant. The second letter of its labels is the tenant.
+const tenantsKey = "u"
+
+// tenant returns the tenant of a label. In other keys than tenantsKey, each label has its own.
+func (n note) tenant() string {
+	if n.EventKey() == tenantsKey {
+		return n.Label[1:2]
+	}
+	return n.Label
+}
+
 // EventType makes the key "s" strict, so that it waits behind a dead letter.
 func (n note) EventType() outbox.EventType {
 	t := outbox.EventType{Name: "note", Version: 1, Topic: noteTopic, Ordering: outbox.OrderingKey}
 	t.Propagate = tenantHeader
 	if n.EventKey() == "s" {
 		t.Ordering = outbox.OrderingStrict
+	}
+	if n.EventKey() == tenantsKey {
+		t.Scope = scope
 	}
 	return t
 }
@@ -88,8 +102,11 @@ type errand struct {
 func (a errand) OutboxJob() jobs.Spec {
 	by := note{Label: a.Label}.EventKey()
 	spec := task{Kind: a.Kind, By: by}.OutboxJob()
-	spec.Type.Scope, spec.Unique = outbox.Scope{}, []string{by} // the stories' jobs have no tenant
+	spec.Type.Scope, spec.Unique = outbox.Scope{}, []string{by}
 	t := spec.Type
+	if by == tenantsKey {
+		t.Scope = scope
+	}
 	t.Args, t.PublicArgs = errand{}, []string{"kind", "label"}
 	t.PublicResult = t.PublicArgs
 	if t.UniquePeriod > 0 { // so that no period ends during a story, even in real time
@@ -186,7 +203,7 @@ func processOf[Tx, E any](
 		return s.Atomically(ctx, func(ctx context.Context, tx Tx) error { return f(ctx, tx) })
 	}
 	p.enqueue = func(ctx context.Context, tx any, label string, o ...outbox.EnqueueOption) error {
-		ctx = withTenant(ctx, label)
+		ctx = withTenant(ctx, note{Label: label}.tenant())
 		_, err := enqueue(ctx, tx.(Tx), []E{any(note{Label: label}).(E)}, o...)
 		return err
 	}

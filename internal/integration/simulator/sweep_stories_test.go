@@ -84,6 +84,11 @@ var stories = append([]story{
 		name: "snooze-local", run: snoozedKey, local: new(outboxlocal.PublisherConfig),
 		inbox: parking(inbox.Config{}), relayAttempts: 3,
 	},
+	{name: "tenants", run: tenantsOfOneKey, inbox: withTenantKeys},
+	{
+		name: "tenants-local", run: heldTenant, inbox: withTenantKeys,
+		local: new(outboxlocal.PublisherConfig),
+	},
 	{name: "snoozed-replay", run: snoozedReplay, inbox: parking(inbox.Config{})},
 	{name: "crashed-replay", run: crashedReplay, inbox: parking(inbox.Config{})},
 	{name: "retention", run: forgottenEvents, inbox: inbox.Config{Retention: time.Minute}},
@@ -94,12 +99,14 @@ var stories = append([]story{
 		local: &outboxlocal.PublisherConfig{Independent: true},
 	},
 	{name: "delays", run: delays},
+	{name: "tenants-refused", run: refusedTenant, inbox: withTenantKeys},
 	{name: "second-relay", run: secondRelay},
 	{name: "outage", run: brokerOutage},
 
 	{name: "jobs", run: twoJobs},
 	{name: "keyed-jobs", run: keyedJobs},
 	{name: "held-jobs", run: heldJobs, withoutHooks: true},
+	{name: "tenants-jobs", run: jobsOfTenants, withoutHooks: true},
 	{
 		name: "limited-jobs", run: limitedJobs,
 		jobQueue: jobs.Queue{Limit: 1, Rate: jobs.Rate{Jobs: 2, Per: tick}},

@@ -218,6 +218,10 @@ func (w *trial) submit(kind, labels string, options ...jobs.Option) {
 	w.Helper()
 	w.commit(labels, func(ctx context.Context, tx any) error {
 		for label := range strings.FieldsSeq(labels) {
+			ctx := ctx
+			if n := (note{Label: label}); n.EventKey() == tenantsKey {
+				ctx = withTenant(ctx, n.tenant())
+			}
 			_, err := jobs.Enqueue(ctx, w.store, tx, errand{kind, label}, options...)
 			if err != nil {
 				return err

@@ -113,11 +113,10 @@ func (w *world) scaled(d time.Duration) time.Duration {
 // pass lets a duration of the plan pass, and reports whether the run goes on.
 func (w *world) pass(d time.Duration) bool { return simulate.Sleep(w.ctx, w.scaled(d)) == nil }
 
-// run runs a plan, and returns nil if it passes all checks. It adds the plan's features to r
-// as they take effect.
-func run(t *testing.T, e engine, p plan, r *reached) *failure {
+// newWorld returns a world whose workload is events. The caller must call stop.
+func newWorld(t *testing.T, e engine, s settings, r *reached) *world {
 	w := &world{
-		t: t, engine: e, settings: p.settings, reached: r, alerts: readAlerts(t),
+		t: t, engine: e, settings: s, reached: r, alerts: readAlerts(t),
 		enqueueing: make(chan struct{}, 1), replicas: make([]*replica, p.Replicas),
 		lanes: map[string]*lane{}, open: map[dbTx]*transaction{},
 		isolated: map[outbox.ID]bool{}, broken: map[string]string{},
@@ -125,10 +124,22 @@ func run(t *testing.T, e engine, p plan, r *reached) *failure {
 	}
 	w.log, w.Latency = w.newLogger(), w.scaled(w.Latency)
 	w.ctx, w.end = context.WithCancel(t.Context())
-	defer w.background.Wait()
-	defer w.producing.Wait()
-	defer w.end()
 	w.workload = w
+	return w
+}
+
+// stop ends the run, and waits for its goroutines.
+func (w *world) stop() {
+	w.end()
+	w.producing.Wait()
+	w.background.Wait()
+}
+
+// run runs a plan, and returns nil if it passes all checks. It adds the plan's features to r
+// as they take effect.
+func run(t *testing.T, e engine, p plan, r *reached) *failure {
+	w := newWorld(t, e, p.settings, r)
+	defer w.stop()
 	if p.jobs != nil {
 		w.workload = newJobWorld(w, *p.jobs)
 	}

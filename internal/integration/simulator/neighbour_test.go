@@ -1,0 +1,201 @@
+package simulator
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestNeighbourChangesNoResult runs random plans for two tenants, and for two topics.
+func TestNeighbourChangesNoResult(t *testing.T) {
+	requireSynctests(t)
+	t.Parallel()
+	forEachSeparation(t, func(t *testing.T, b boundary, isLocal bool) {
+		for seed := *firstSeed; seed < *firstSeed+(*seeds+2)/3; seed++ {
+			t.Run(fmt.Sprint(seed), func(t *testing.T) {
+				t.Parallel()
+				p := newChooser(seed, neighbourFeatures, nil).neighbourPlan(b, isLocal)
+				checkSeparation(t, p, sharedKeys)
+			})
+		}
+	})
+}
+
+// TestEachInterferenceOfANeighbour has a short plan for each way in which a neighbour could change
+// a result, so that each way has a control of its own.
+func TestEachInterferenceOfANeighbour(t *testing.T) {
+	requireSynctests(t)
+	t.Parallel()
+	forEachSeparation(t, func(t *testing.T, b boundary, isLocal bool) {
+		for _, c := range interferences {
+			if c.onlyBy != "" && c.onlyBy != b || c.needsBroker && isLocal ||
+				c.ignoresTransport && !isLocal {
+				continue
+			}
+			t.Run(c.name, func(t *testing.T) {
+				t.Parallel()
+				p := c.plan
+				p.Boundary, p.Local = b, isLocal
+				checkSeparation(t, p, c.control)
+			})
+		}
+	})
+}
+
+func forEachSeparation(t *testing.T, f func(t *testing.T, b boundary, isLocal bool)) {
+	for _, b := range []boundary{byTenant, byTopic} {
+		for _, transport := range []string{"local", "kafka"} {
+			t.Run(string(b)+"/"+transport, func(t *testing.T) {
+				t.Parallel()
+				f(t, b, transport == "local")
+			})
+		}
+	}
+}
+
+// checkSeparation checks that the neighbour changes none of a plan's results, and that it does
+// change one if the separation has the given leak.
+func checkSeparation(t *testing.T, p neighbourPlan, control leak) {
+	if difference := compareSides(t, p, len(p.actions)); difference != "" {
+		t.Errorf("the neighbour changes a result: %s\n\t%v", difference, p)
+	}
+
+	// Each plan meets its leak within its first actions, so the control leaves out the others.
+	p.Leak = control
+	if compareSides(t, p, 6) == "" {
+		t.Errorf("the neighbour changes no result in spite of the leak %q\n\t%v", control, p)
+	}
+}
+
+// compareSides runs a plan's first actions without and with the neighbour. It describes the first
+// difference between the observed side's results, or returns "" if there is none.
+func compareSides(t *testing.T, p neighbourPlan, actions int) (difference string) {
+	p.actions = p.actions[:min(actions, len(p.actions))]
+	alone := map[int][]string{}
+	withWatchdog(t, func(t *testing.T) {
+		runSides(t, p, false, func(n int, results []string) bool {
+			alone[n] = results
+			return true
+		})
+	})
+
+	withWatchdog(t, func(t *testing.T) {
+		runSides(t, p, true, func(n int, results []string) bool {
+			if !slices.Equal(results, alone[n]) {
+				difference = fmt.Sprintf("after action %d\n\tonly alone: %s\n\tonly beside it: %s",
+					n, linesMissingFrom(results, alone[n]), linesMissingFrom(alone[n], results))
+			}
+			return difference == ""
+		})
+	})
+	return difference
+}
+
+func linesMissingFrom(other, lines []string) string {
+	return strings.Join(slices.DeleteFunc(slices.Clone(lines),
+		func(line string) bool { return slices.Contains(other, line) }), "; ")
+}
+
+// interference is a plan whose neighbour changes a result if the separation has the leak control.
+type interference struct {
+	name    string
+	plan    neighbourPlan
+	control leak
+
+	onlyBy           boundary // empty for both
+	needsBroker      bool
+	ignoresTransport bool // it has only jobs, so it runs only without a broker
+}
+
+var interferences = []interference{
+	{name: "retry", control: sharedKeys, plan: neighbourPlan{
+		OnFailure: "block", actions: behindFailure("post", "fail"),
+	}},
+	{name: "snooze", control: sharedKeys, plan: neighbourPlan{
+		actions: behindFailure("post", "long snooze"),
+	}},
+	{name: "held message", control: sharedKeys, plan: neighbourPlan{
+		actions: behindFailure("post", "permanent"),
+	}},
+	{name: "held message in batches", control: sharedKeys, plan: neighbourPlan{
+		Batch: 10, actions: behindFailure("post", "permanent"),
+	}},
+	{name: "held message in sets", control: sharedKeys, plan: neighbourPlan{
+		Set: 10, actions: behindFailure("post", "permanent"),
+	}},
+	{name: "dead letter", control: sharedKeys, needsBroker: true, plan: neighbourPlan{
+		Strict: true, actions: behindFailure("post", "reject"),
+	}},
+	{name: "last attempt", control: sharedKeys, plan: neighbourPlan{
+		Strict: true, actions: behindFailure("post", "fail"),
+	}},
+	{name: "outage", control: sharedKeys, onlyBy: byTopic, needsBroker: true, plan: neighbourPlan{
+		actions: behindFailure("post", "outage"),
+	}},
+	{name: "parked message", control: noScope, onlyBy: byTenant, plan: neighbourPlan{
+		OnFailure: "park", actions: []action{
+			{Side: observed, Do: "post", Key: "a", Fault: "permanent"},
+			{Side: neighbour, Do: "post", Key: "a", Fault: "permanent"},
+			{Side: observed, Do: "repair", Key: "a"},
+			{Side: neighbour, Do: "discard", Key: "a"},
+			{Side: observed, Do: "replay", Key: "a"},
+		},
+	}},
+
+	{name: "snoozed job", control: sharedKeys, ignoresTransport: true, plan: neighbourPlan{
+		actions: behindFailure("submit", "long snooze"),
+	}},
+	{name: "dead job", control: sharedKeys, ignoresTransport: true, plan: neighbourPlan{
+		actions: behindFailure("submit", "fail"),
+	}},
+	withTwin("pending", "submit"), withTwin("unfinished", "submit"), withTwin("period", "submit"),
+	withTwin("unfinished", "cancel"), withTwin("unfinished", "replace"),
+	withTwin("unfinished", "reschedule"),
+
+	{name: "erasure", control: eraseAll, onlyBy: byTenant, plan: neighbourPlan{
+		actions: []action{
+			{Side: neighbour, Do: "post", Key: "a", N: 3, Healthy: 1, Fault: "permanent"},
+			{Side: observed, Do: "post", Key: "a", N: 3, Healthy: 1, Fault: "permanent"},
+			{Side: neighbour, Do: "submit", Key: "a", N: 3, Healthy: 1, Fault: "permanent"},
+			{Side: observed, Do: "submit", Key: "a", N: 3, Healthy: 1, Fault: "permanent"},
+			{Side: neighbour, Do: "erase"},
+			{Side: observed, Do: "repair", Key: "a"},
+			{Side: observed, Do: "replay", Key: "a"},
+			{Side: observed, Do: "replay", Key: "a"},
+		},
+	}},
+}
+
+// behindFailure returns actions in which the neighbour's key stays held. The observed side has the
+// same fault in that key, and resolves it. A restart makes the service read the holds again.
+func behindFailure(do, fault string) []action {
+	own := fault
+	if fault == "outage" { // it would stop the observed side's topic for a random time
+		own = "reject"
+	}
+	return []action{
+		{Side: neighbour, Do: do, Key: "a", N: 3, Healthy: 1, Fault: fault, Lasts: true},
+		{Side: observed, Do: do, Key: "a", N: 3, Healthy: 1, Fault: own},
+		{Side: observed, Do: "repair", Key: "a"},
+		{Side: observed, Do: "retry", Key: "a"},
+		{Side: observed, Do: "replay", Key: "a"},
+		{Side: observed, Do: "wait"},
+		{Side: observed, Do: "restart"},
+		{Side: observed, Do: do, Key: "a", N: 3},
+	}
+}
+
+// withTwin has the neighbour act on the unique fields of a job that the observed side has waiting.
+func withTwin(unique, do string) interference {
+	return interference{
+		name: do + " of a twin while " + unique, control: noScope,
+		onlyBy: byTenant, ignoresTransport: true,
+		plan: neighbourPlan{Unique: unique, Keyless: true, actions: []action{
+			{Side: observed, Do: "submit", Key: "a", Delayed: true},
+			{Side: neighbour, Do: do, Key: "a", Fault: "long snooze"},
+			{Side: observed, Do: "wait"},
+			{Side: observed, Do: "submit", Key: "a"},
+		}},
+	}
+}

@@ -1,0 +1,67 @@
+package simulator
+
+import (
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+)
+
+// In the stories of this file, the tenants x, y and z use the same key.
+
+var withTenantKeys = inbox.Config{Scope: scope, TenantKeys: []string{"note"}}
+
+// tenantsOfOneKey has two tenants whose messages wait in one hold, each with its own backoff. The
+// third tenant passes them, and the second recovers while the first is still snoozed.
+func tenantsOfOneKey(w *trial) {
+	w.fail("ux1", inbox.Snooze(time.Hour))
+	w.fail("uy1", errBroken)
+	w.publish("ux1 uy1 ux2 uy2 uz1")
+	w.await("uz1")
+	w.awaitRows(4, "inbox_dead")
+	w.awaitRows(2, "inbox_backoff")
+
+	w.repair("uy1")
+	w.await("uy1", "uy2")
+	w.repair("ux1")
+	w.command("inbox retry-now --all")
+	w.await("ux1", "ux2")
+}
+
+// heldTenant has a tenant who passes the held message of another.
+func heldTenant(w *trial) {
+	w.fail("ux1", errInvalid)
+	w.publish("ux1 uy1 ux2 uy2")
+	w.await("uy1", "uy2")
+	w.awaitSome("inbox_dead WHERE blocking")
+
+	w.repair("ux1")
+	w.command("inbox replay --all")
+	w.await("ux1", "ux2")
+}
+
+// refusedTenant has a tenant who passes an event of another that the broker refuses.
+func refusedTenant(w *trial) {
+	w.fail("publish ux1", errBroken)
+	w.publish("ux1 uy1 ux2 uy2")
+	w.await("uy1", "uy2")
+
+	w.repair("publish ux1")
+	w.await("ux1", "ux2")
+}
+
+// jobsOfTenants has two tenants with a job behind a failed one. The second tenant's jobs continue
+// first, so the key's first blocked job is not the one to release.
+func jobsOfTenants(w *trial) {
+	w.fail("ux1", errInvalid)
+	w.fail("uy1", errBroken)
+	w.submit("keyed", "ux1 ux2 uy1 uy2 uz1")
+	w.await("uz1")
+	w.awaitRows(1, "job WHERE state = 'dead'")
+	w.awaitRows(2, "job WHERE state = 'blocked'")
+
+	w.repair("uy1")
+	w.await("uy1", "uy2")
+	w.repair("ux1")
+	w.command("jobs replay --all")
+	w.await("ux1", "ux2")
+}
