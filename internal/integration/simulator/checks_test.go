@@ -169,6 +169,10 @@ func (w *world) checkProgress(l *lane) {
 		if !w.outstanding(e) {
 			continue
 		}
+		if w.followsRunningHandler(e) {
+			l.excused = time.Now()
+			return
+		}
 		if e.running > 0 && w.Set > 0 && slices.ContainsFunc(l.events,
 			func(other *event) bool { return other.running > 0 && other.failures > 0 }) {
 			l.excused = time.Now() // a slow set of one key continues

@@ -60,6 +60,9 @@ func (w *world) beginCall(ctx context.Context, r *replica, c *handlerCall) {
 		w.checkTenant(d.Context, e, tenantOf(d.Event.N))
 		w.checkMiddleware(c.tx.unwrap(), e, tenantOf(d.Event.N))
 		c.numbers = append(c.numbers, w.invoke(ctx, r, c.tx.dbTx, e, d.Message))
+		if w.Local {
+			w.checkOrderAcrossTopics(e)
+		}
 		e.running++
 		w.checkSnoozeHasEnded(e)
 		own := cmp.Or(w.broken[e.key], e.fault)
@@ -98,6 +101,7 @@ func (w *world) endCall(ctx context.Context, c *handlerCall, err error) {
 	for _, n := range c.numbers {
 		i := w.invocations[n]
 		i.running, i.ranAt = i.running-1, time.Now()
+		i.hasLeftRelay = true
 		i.wasSlow = c.fault != "" && ctx.Err() != nil
 		if wasCancelled && slices.Contains(c.faulty, i.event) {
 			i.cancellations++

@@ -81,6 +81,9 @@ type event struct {
 	// wasSlow is set if the last call of its handler met a fault, and was cancelled or timed out.
 	wasSlow bool
 
+	// hasLeftRelay is set once the broker has accepted it or, without one, its handler has ended.
+	hasLeftRelay bool
+
 	waited      bool                     // it has been a waiting or blocked message
 	storedIn    versions                 // those that the inbox has listed
 	calledIn    versions                 // that of its last invocation

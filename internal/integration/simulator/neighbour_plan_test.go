@@ -61,9 +61,9 @@ type neighbourPlan struct {
 }
 
 func (p neighbourPlan) String() string {
-	lines := []string{fmt.Sprintf("%+v %+v", p.settings, p.neighbourSettings)}
+	lines := []string{describeFields(p.settings) + " " + describeFields(p.neighbourSettings)}
 	for n, a := range p.actions {
-		lines = append(lines, fmt.Sprintf("%d: %+v", n, a))
+		lines = append(lines, fmt.Sprintf("%d: %s", n, describeFields(a)))
 	}
 	return strings.Join(lines, "\n\t")
 }

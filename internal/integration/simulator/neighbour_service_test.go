@@ -197,15 +197,15 @@ func (w *neighbourWorld) config(r *replica) service.Config {
 	return c
 }
 
-// pieceOf returns the work of an event or a job. Its label is empty once it has been erased.
-func pieceOf(kind string, headers map[string]string, payload []byte) piece {
+// pieceOf returns the work of an event. Its label is empty once it has been erased.
+func pieceOf(headers map[string]string, payload []byte) piece {
 	var fields struct{ Email string }
 	_ = json.Unmarshal(payload, &fields)
-	return piece{side(headers[tenantHeader]), kind, fields.Email}
+	return piece{side(headers[tenantHeader]), "event", fields.Email}
 }
 
 func (w *neighbourWorld) route(ctx context.Context, tx *sql.Tx, m *outbox.Message) error {
-	work := pieceOf("event", m.Headers, m.Payload)
+	work := pieceOf(m.Headers, m.Payload)
 	if w.Set == 0 {
 		return w.apply(ctx, tx, work)
 	}
@@ -253,5 +253,5 @@ func (w *neighbourWorld) refuse(m *outbox.Message) error {
 	return map[string]error{
 		"refuse": errRefused, "reject": outbox.Permanent(errRefused),
 		"outage": outbox.Unreachable(errRefused),
-	}[w.faults[pieceOf("event", m.Headers, m.Payload)]]
+	}[w.faults[pieceOf(m.Headers, m.Payload)]]
 }

@@ -133,12 +133,11 @@ var interferences = []interference{
 	{name: "outage", control: sharedKeys, onlyBy: byTopic, needsBroker: true, plan: neighbourPlan{
 		actions: behindFailure("post", "outage"),
 	}},
-	{name: "parked message", control: noScope, onlyBy: byTenant, plan: neighbourPlan{
+	{name: "equal ids, parked", control: noScope, onlyBy: byTenant, plan: neighbourPlan{
 		OnFailure: "park", actions: []action{
-			{Side: observed, Do: "post", Key: "a", Fault: "permanent"},
-			{Side: neighbour, Do: "post", Key: "a", Fault: "permanent"},
+			{Side: neighbour, Do: "post", Key: "a", N: 2, Healthy: 1, Fault: "permanent"},
+			{Side: observed, Do: "post", Key: "a", N: 2, Healthy: 1, Fault: "permanent"},
 			{Side: observed, Do: "repair", Key: "a"},
-			{Side: neighbour, Do: "discard", Key: "a"},
 			{Side: observed, Do: "replay", Key: "a"},
 		},
 	}},

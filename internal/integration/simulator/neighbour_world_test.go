@@ -37,6 +37,8 @@ type neighbourWorld struct {
 	lasting  map[piece]bool      // the work that nothing resolves
 	troubled map[piece]bool      // the work that has had a fault, which commands choose from
 	applied  map[string][]string // the labels of the observed side's effects, by kind and key
+	// hasChangedHeld is set from a command on an observed held message until the results are at rest.
+	hasChangedHeld bool
 
 	// world.mu guards these.
 	faults map[piece]string
@@ -122,6 +124,10 @@ func (w *neighbourWorld) act(a action) (answers []string) {
 func (w *neighbourWorld) write(ctx context.Context, tx *sql.Tx, a action, n int) (string, error) {
 	args := w.plan.parcelOf(a.Side, a.Key, a.Person)
 	var options []jobs.Option
+	if a.Do == "submit" || a.Do == "replace" { // a list of jobs has their headers, but no arguments
+		args.Label = w.newLabel(a, "job", n)
+		options = append(options, jobs.WithHeader("label", args.Label))
+	}
 	if a.Delayed {
 		options = append(options, jobs.After(24*time.Hour))
 	}
@@ -133,11 +139,9 @@ func (w *neighbourWorld) write(ctx context.Context, tx *sql.Tx, a action, n int)
 		id, err := w.operator.EnqueueVersions(ctx, tx, []sqliteEvent{e})
 		return fmt.Sprintf("event %s has the id %s", e.Label, id), err
 	case "submit":
-		args.Label = w.newLabel(a, "job", n)
 		ref, err := jobs.Enqueue(ctx, w.operator, tx, args, options...)
 		return fmt.Sprintf("job %s is a duplicate: %t", args.Label, ref.Duplicate), err
 	case "replace":
-		args.Label = w.newLabel(a, "job", n)
 		ref, err := jobs.ReplaceTx(ctx, w.operator, tx, twins, args, options...)
 		return fmt.Sprintf("replacement %s is a duplicate: %t", args.Label, ref.Duplicate), err
 	case "reschedule":
@@ -190,7 +194,11 @@ func (w *neighbourWorld) resolve(a action) (answers []string) {
 	for _, row := range w.stored(a.Side) {
 		command := commandsByState[row.state][a.Do]
 		if command != "" && row.key() == a.Key && w.troubled[row.piece] && !w.lasting[row.piece] {
+			w.hasChangedHeld = w.hasChangedHeld || a.Side == observed && row.state == "held"
 			rows, _ := w.change(command + " " + row.id.String())
+			if a.Do == "retry" { // it does not count work that happens to be due already
+				return nil
+			}
 			return []string{fmt.Sprintf("%s of %s changed %d rows", command, row.label, rows)}
 		}
 	}
@@ -215,7 +223,7 @@ func (w *neighbourWorld) storedEvents() (rows []storedWork) {
 			eventstore.FindEventsParams{State: state, Limit: 10_000, Payloads: true})
 		must(w.t, err)
 		for _, e := range found.Events {
-			row := storedWork{pieceOf("event", e.Headers, e.Payload), e.ID, string(state), 0}
+			row := storedWork{pieceOf(e.Headers, e.Payload), e.ID, string(state), 0}
 			if state == eventstore.StateDead {
 				row.attempts = int(e.Attempts)
 			}
@@ -231,7 +239,7 @@ func (w *neighbourWorld) storedMessages() (rows []storedWork) {
 	})
 	must(w.t, err)
 	for _, m := range listed.Messages {
-		row := storedWork{pieceOf("event", m.Headers, m.Payload), m.ID, "parked", int(m.Attempts)}
+		row := storedWork{pieceOf(m.Headers, m.Payload), m.ID, "parked", int(m.Attempts)}
 		if m.Waiting() {
 			row.state, row.attempts = "waiting", 0
 		} else if m.Blocking {
@@ -245,7 +253,8 @@ func (w *neighbourWorld) storedMessages() (rows []storedWork) {
 func (w *neighbourWorld) storedJobs() (rows []storedWork) {
 	for j, err := range jobs.OperatorOf(w.operator).List(w.t.Context(), jobs.Filter{}) {
 		must(w.t, err)
-		row := storedWork{pieceOf("job", j.Headers, j.Args), j.ID, string(j.State), j.Attempts}
+		work := piece{side(j.Headers[tenantHeader]), "job", j.Headers["label"]}
+		row := storedWork{work, j.ID, string(j.State), j.Attempts}
 		if j.State.Unfinished() { // a runner marks a job as blocked only when it meets the job
 			row.state, row.attempts = "unfinished", 0
 		} else if j.Cancelled {
@@ -287,11 +296,15 @@ func (w *neighbourWorld) results() (lines []string) {
 // awaitRest returns the observed side's results once they have stopped changing. Retry delays are
 // random, so only the results at rest are equal in two runs.
 func (w *neighbourWorld) awaitRest() []string {
-	const rest = 3 * tick // longer than a poll followed by all the attempts of one piece of work
 	for before := w.results(); ; {
+		rest := 3 * tick // longer than a poll followed by all the attempts of one piece of work
+		if w.Local && w.hasChangedHeld { // the relay tries a held message's event less often
+			rest = promptly
+		}
 		w.pass(rest)
 		after := w.results()
 		if slices.Equal(before, after) {
+			w.hasChangedHeld = false
 			return after
 		}
 		before = after
@@ -302,8 +315,9 @@ func (w *neighbourWorld) awaitRest() []string {
 func (w *neighbourWorld) checkLasting() {
 	rows := w.stored(neighbour)
 	for work, lasts := range w.lasting {
-		isUnresolved := slices.ContainsFunc(rows,
-			func(row storedWork) bool { return row.piece == work && commandsByState[row.state] != nil })
+		isUnresolved := slices.ContainsFunc(rows, func(row storedWork) bool {
+			return row.piece == work && commandsByState[row.state] != nil
+		})
 		if lasts && !isUnresolved {
 			w.t.Fatalf("%v should be unresolved, but the rows are %v\n\t%v", work, rows, w.plan)
 		}

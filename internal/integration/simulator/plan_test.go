@@ -46,10 +46,6 @@ type settings struct {
 // those can that are certainly delivered for the first time.
 func (s settings) formsSets() bool { return s.Set > 0 && !s.Local && s.MaxAttempts == 0 }
 
-// hasSecondTopic reports whether keys also have healthy events on another topic. A relay keeps a
-// key's order across topics, so such events would wait behind those that a transport refuses.
-func (s settings) hasSecondTopic() bool { return !s.Local && !s.Refusals }
-
 // load returns a number of events per second that one key of a healthy consumer keeps up with.
 func (s settings) load() int {
 	if s.formsSets() {
@@ -89,13 +85,18 @@ func (p plan) String() string {
 			p.Replicas, p.StoreMiddleware, p.HidesErrors, *p.jobs)
 	}
 	for _, s := range p.steps {
-		fields := strings.Fields(strings.Trim(fmt.Sprintf("%+v", s), "{}"))
-		lines = append(lines, strings.Join(slices.DeleteFunc(fields, func(f string) bool {
-			_, value, named := strings.Cut(f, ":")
-			return named && (value == "" || value == "0" || value == "0s" || value == "false")
-		}), " "))
+		lines = append(lines, describeFields(s))
 	}
 	return strings.Join(lines, "\n\t")
+}
+
+// describeFields returns those fields of a struct that are not zero.
+func describeFields(value any) string {
+	fields := strings.Fields(strings.Trim(fmt.Sprintf("%+v", value), "{}"))
+	return strings.Join(slices.DeleteFunc(fields, func(f string) bool {
+		_, value, named := strings.Cut(f, ":")
+		return named && (value == "" || value == "0" || value == "0s" || value == "false")
+	}), " ")
 }
 
 var (

@@ -45,7 +45,11 @@ func (p refusingPublisher) Publish(ctx context.Context, m *outbox.Message) error
 	if err := p.refuse(m); err != nil {
 		return err
 	}
-	return p.ClosingPublisher.Publish(ctx, m)
+
+	noteAnswer := p.w.notePublishing(m)
+	err := p.ClosingPublisher.Publish(ctx, m)
+	noteAnswer(0, err)
+	return err
 }
 
 func (p refusingPublisher) PublishBatch(ctx context.Context, batch []*outbox.Message) []error {
@@ -63,8 +67,11 @@ func (p refusingPublisher) PublishBatch(ctx context.Context, batch []*outbox.Mes
 		}
 	}
 	if len(accepted) > 0 {
-		for n, err := range p.ClosingPublisher.PublishBatch(ctx, accepted) {
+		noteAnswer := p.w.notePublishing(accepted...)
+		answers := p.ClosingPublisher.PublishBatch(ctx, accepted)
+		for n, err := range answers {
 			errs[places[n]] = err
+			noteAnswer(n, err)
 		}
 	}
 	return errs
@@ -87,7 +94,7 @@ func newBystander[Tx any](w *world, s inbox.Store[Tx], c inbox.Config) *inbox.In
 		}
 	}
 	return inbox.New(bystander, s, routes).
-		Configure(inbox.Config{Catalogue: c.Catalogue, Topics: c.Topics})
+		Configure(inbox.Config{Catalogue: c.Catalogue, Topics: c.Topics[:1]})
 }
 
 // refusalOf returns the refusal of a message, or nil.

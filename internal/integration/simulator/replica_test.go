@@ -250,17 +250,14 @@ func bind[Tx any](w *world, s inbox.Store[Tx], r *replica) binding.Set {
 			routes[t.String()] = inbox.RouteTo(route)
 		}
 	}
-	set := binding.Set{Service: sqlite.Service, Types: types}
+	routes[strayType.String()] = inbox.RouteTo(route)
+	set := binding.Set{Service: sqlite.Service, Types: append(slices.Clone(types), strayType)}
 	config := inbox.Config{
-		Catalogue: inbox.Catalogue{Service: sqlite.Service, Types: types},
-		Topics:    []string{types[0].Topic}, Batch: w.Batch, Set: w.Set, Retention: w.Retention,
+		Catalogue: inbox.Catalogue{Service: sqlite.Service, Types: set.Types},
+		Topics:    []string{types[0].Topic, strayType.Topic},
+		Batch:     w.Batch, Set: w.Set, Retention: w.Retention,
 		MaxAttempts: w.MaxAttempts, OnFailure: policies[w.OnFailure], Unknown: policies[w.Unknown],
 		CancelSlowAfter: w.CancelSlowAfter, Propagate: propagated,
-	}
-	if w.hasSecondTopic() {
-		routes[strayType.String()] = inbox.RouteTo(route)
-		set.Types = append(slices.Clone(types), strayType)
-		config.Catalogue.Types, config.Topics = set.Types, append(config.Topics, strayType.Topic)
 	}
 	if w.Emits {
 		set.Types = append(slices.Clone(set.Types), echoType)

@@ -117,7 +117,7 @@ func (w *world) pass(d time.Duration) bool { return simulate.Sleep(w.ctx, w.scal
 func newWorld(t *testing.T, e engine, s settings, r *reached) *world {
 	w := &world{
 		t: t, engine: e, settings: s, reached: r, alerts: readAlerts(t),
-		enqueueing: make(chan struct{}, 1), replicas: make([]*replica, p.Replicas),
+		enqueueing: make(chan struct{}, 1), replicas: make([]*replica, s.Replicas),
 		lanes: map[string]*lane{}, open: map[dbTx]*transaction{},
 		isolated: map[outbox.ID]bool{}, broken: map[string]string{},
 		repairs: map[string]chan struct{}{}, tenantsOfTxs: map[any]string{},
@@ -224,7 +224,7 @@ func (w *world) do(s step) {
 			}
 		}
 		w.postHealthy()
-		if w.hasSecondTopic() && s.Key != "" {
+		if s.Key != "" {
 			w.post(step{Do: "stray", Key: s.Key, Versions: v1}, nil)
 		}
 	case "load": // N events a second
