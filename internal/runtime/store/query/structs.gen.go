@@ -709,7 +709,7 @@ type ListDeadMessagesRow struct {
 	Replaying   bool
 	Replays     int
 	ReplayID    storage.ID
-	KeyTenant   string // only on PostgreSQL and MySQL
+	KeyTenant   string
 }
 
 type ListDueJobsParams struct {

@@ -190,12 +190,13 @@ func (q *Queries) ListDeadMessages(ctx context.Context, p query.ListDeadMessages
 		Replaying   int64
 		Replays     int64
 		ReplayID    []byte
+		KeyTenant   string
 	}
 	columns := []any{
 		&c.Consumer, &c.Number, &c.EventID, &c.Type, &c.Version, &c.Source, &c.Topic,
 		&c.Key, &c.Payload, &c.Size, &c.ContentType, &c.Headers, &c.CausationID,
 		&c.CreatedAt, &c.Attempts, &c.LastError, &c.DiedAt, &c.Blocking, &c.Replaying,
-		&c.Replays, &c.ReplayID,
+		&c.Replays, &c.ReplayID, &c.KeyTenant,
 	}
 	return query.Many(ctx, q.conn, q.statements.ListDeadMessages(p), columns, func() *query.ListDeadMessagesRow {
 		return &query.ListDeadMessagesRow{
@@ -210,7 +211,7 @@ func (q *Queries) ListDeadMessages(ctx context.Context, p query.ListDeadMessages
 			Blocking:  convert.BoolFromInt64(c.Blocking),
 			Replaying: convert.BoolFromInt64(c.Replaying),
 			Replays:   convert.IntFromInt64(c.Replays),
-			ReplayID:  convert.IDFromBytes(c.ReplayID),
+			ReplayID:  convert.IDFromBytes(c.ReplayID), KeyTenant: c.KeyTenant,
 		}
 	})
 }
@@ -227,7 +228,7 @@ func (s *Statements) ListDeadMessages(p query.ListDeadMessagesParams) query.Stat
 const listDeadMessages = `-- name: ListDeadMessages :many
 SELECT f.consumer, f.number, f.event_id, f.type, f.version, f.source, f.topic, f.key, CAST(f.payload AS BLOB) AS payload,
        CAST(f.size AS INTEGER) AS size, f.content_type, f.headers,
-       f.causation_id, f.created_at, f.attempts, f.last_error, f.died_at, f.blocking, f.replaying, f.replays, f.replay_id
+       f.causation_id, f.created_at, f.attempts, f.last_error, f.died_at, f.blocking, f.replaying, f.replays, f.replay_id, f.key_tenant
 FROM (
     SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id, key_tenant FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
