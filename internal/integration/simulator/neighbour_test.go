@@ -1,10 +1,13 @@
 package simulator
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 )
 
 // TestNeighbourChangesNoResult runs random plans for two tenants, and for two topics.
@@ -16,7 +19,7 @@ func TestNeighbourChangesNoResult(t *testing.T) {
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {
 				t.Parallel()
 				p := newChooser(seed, neighbourFeatures, nil).neighbourPlan(b, isLocal)
-				checkSeparation(t, p, sharedKeys)
+				checkSeparation(t, p, control{leak: sharedKeys})
 			})
 		}
 	})
@@ -26,6 +29,9 @@ func TestNeighbourChangesNoResult(t *testing.T) {
 // a result, so that each way has a control of its own.
 func TestEachInterferenceOfANeighbour(t *testing.T) {
 	requireSynctests(t)
+	if !tier.Servers() {
+		t.Skip("these plans are slow, so they need -tags servers")
+	}
 	t.Parallel()
 	forEachSeparation(t, func(t *testing.T, b boundary, isLocal bool) {
 		for _, c := range interferences {
@@ -37,7 +43,7 @@ func TestEachInterferenceOfANeighbour(t *testing.T) {
 				t.Parallel()
 				p := c.plan
 				p.Boundary, p.Local = b, isLocal
-				checkSeparation(t, p, c.control)
+				checkSeparation(t, p, control{c.leak, c.controlActions})
 			})
 		}
 	})
@@ -54,17 +60,22 @@ func forEachSeparation(t *testing.T, f func(t *testing.T, b boundary, isLocal bo
 	}
 }
 
+// control repeats the beginning of a plan with the separation switched off.
+type control struct {
+	leak    leak
+	actions int // how many it needs to show a difference; defaults to 2
+}
+
 // checkSeparation checks that the neighbour changes none of a plan's results, and that it does
-// change one if the separation has the given leak.
-func checkSeparation(t *testing.T, p neighbourPlan, control leak) {
+// change one in the control.
+func checkSeparation(t *testing.T, p neighbourPlan, c control) {
 	if difference := compareSides(t, p, len(p.actions)); difference != "" {
 		t.Errorf("the neighbour changes a result: %s\n\t%v", difference, p)
 	}
 
-	// Each plan meets its leak within its first actions, so the control leaves out the others.
-	p.Leak = control
-	if compareSides(t, p, 6) == "" {
-		t.Errorf("the neighbour changes no result in spite of the leak %q\n\t%v", control, p)
+	p.Leak = c.leak
+	if compareSides(t, p, cmp.Or(c.actions, 2)) == "" {
+		t.Errorf("the neighbour changes no result in spite of the leak %q\n\t%v", c.leak, p)
 	}
 }
 
@@ -97,11 +108,12 @@ func linesMissingFrom(other, lines []string) string {
 		func(line string) bool { return slices.Contains(other, line) }), "; ")
 }
 
-// interference is a plan whose neighbour changes a result if the separation has the leak control.
+// interference is a plan whose neighbour changes a result if the separation has the leak.
 type interference struct {
-	name    string
-	plan    neighbourPlan
-	control leak
+	name           string
+	plan           neighbourPlan
+	leak           leak
+	controlActions int
 
 	onlyBy           boundary // empty for both
 	needsBroker      bool
@@ -109,31 +121,31 @@ type interference struct {
 }
 
 var interferences = []interference{
-	{name: "retry", control: sharedKeys, plan: neighbourPlan{
+	{name: "retry", leak: sharedKeys, plan: neighbourPlan{
 		OnFailure: "block", actions: behindFailure("post", "fail"),
 	}},
-	{name: "snooze", control: sharedKeys, plan: neighbourPlan{
+	{name: "snooze", leak: sharedKeys, plan: neighbourPlan{
 		actions: behindFailure("post", "long snooze"),
 	}},
-	{name: "held message", control: sharedKeys, plan: neighbourPlan{
+	{name: "held message", leak: sharedKeys, plan: neighbourPlan{
 		actions: behindFailure("post", "permanent"),
 	}},
-	{name: "held message in batches", control: sharedKeys, plan: neighbourPlan{
+	{name: "held message in batches", leak: sharedKeys, plan: neighbourPlan{
 		Batch: 10, actions: behindFailure("post", "permanent"),
 	}},
-	{name: "held message in sets", control: sharedKeys, plan: neighbourPlan{
+	{name: "held message in sets", leak: sharedKeys, plan: neighbourPlan{
 		Set: 10, actions: behindFailure("post", "permanent"),
 	}},
-	{name: "dead letter", control: sharedKeys, needsBroker: true, plan: neighbourPlan{
+	{name: "dead letter", leak: sharedKeys, needsBroker: true, plan: neighbourPlan{
 		Strict: true, actions: behindFailure("post", "reject"),
 	}},
-	{name: "last attempt", control: sharedKeys, plan: neighbourPlan{
+	{name: "last attempt", leak: sharedKeys, plan: neighbourPlan{
 		Strict: true, actions: behindFailure("post", "fail"),
 	}},
-	{name: "outage", control: sharedKeys, onlyBy: byTopic, needsBroker: true, plan: neighbourPlan{
+	{name: "outage", leak: sharedKeys, onlyBy: byTopic, needsBroker: true, plan: neighbourPlan{
 		actions: behindFailure("post", "outage"),
 	}},
-	{name: "equal ids, parked", control: noScope, onlyBy: byTenant, plan: neighbourPlan{
+	{name: "equal ids, parked", leak: noScope, onlyBy: byTenant, plan: neighbourPlan{
 		OnFailure: "park", actions: []action{
 			{Side: neighbour, Do: "post", Key: "a", N: 2, Healthy: 1, Fault: "permanent"},
 			{Side: observed, Do: "post", Key: "a", N: 2, Healthy: 1, Fault: "permanent"},
@@ -142,17 +154,17 @@ var interferences = []interference{
 		},
 	}},
 
-	{name: "snoozed job", control: sharedKeys, ignoresTransport: true, plan: neighbourPlan{
+	{name: "snoozed job", leak: sharedKeys, ignoresTransport: true, plan: neighbourPlan{
 		actions: behindFailure("submit", "long snooze"),
 	}},
-	{name: "dead job", control: sharedKeys, ignoresTransport: true, plan: neighbourPlan{
+	{name: "dead job", leak: sharedKeys, ignoresTransport: true, plan: neighbourPlan{
 		actions: behindFailure("submit", "fail"),
 	}},
 	withTwin("pending", "submit"), withTwin("unfinished", "submit"), withTwin("period", "submit"),
 	withTwin("unfinished", "cancel"), withTwin("unfinished", "replace"),
 	withTwin("unfinished", "reschedule"),
 
-	{name: "erasure", control: eraseAll, onlyBy: byTenant, plan: neighbourPlan{
+	{name: "erasure", leak: eraseAll, controlActions: 6, onlyBy: byTenant, plan: neighbourPlan{
 		actions: []action{
 			{Side: neighbour, Do: "post", Key: "a", N: 3, Healthy: 1, Fault: "permanent"},
 			{Side: observed, Do: "post", Key: "a", N: 3, Healthy: 1, Fault: "permanent"},
@@ -179,7 +191,6 @@ func behindFailure(do, fault string) []action {
 		{Side: observed, Do: "repair", Key: "a"},
 		{Side: observed, Do: "retry", Key: "a"},
 		{Side: observed, Do: "replay", Key: "a"},
-		{Side: observed, Do: "wait"},
 		{Side: observed, Do: "restart"},
 		{Side: observed, Do: do, Key: "a", N: 3},
 	}
@@ -188,7 +199,7 @@ func behindFailure(do, fault string) []action {
 // withTwin has the neighbour act on the unique fields of a job that the observed side has waiting.
 func withTwin(unique, do string) interference {
 	return interference{
-		name: do + " of a twin while " + unique, control: noScope,
+		name: do + " of a twin while " + unique, leak: noScope, controlActions: 3,
 		onlyBy: byTenant, ignoresTransport: true,
 		plan: neighbourPlan{Unique: unique, Keyless: true, actions: []action{
 			{Side: observed, Do: "submit", Key: "a", Delayed: true},

@@ -297,7 +297,7 @@ func (w *neighbourWorld) results() (lines []string) {
 // random, so only the results at rest are equal in two runs.
 func (w *neighbourWorld) awaitRest() []string {
 	for before := w.results(); ; {
-		rest := 3 * tick // longer than a poll followed by all the attempts of one piece of work
+		rest := 3 * tick                 // longer than a poll followed by all the attempts of one piece of work
 		if w.Local && w.hasChangedHeld { // the relay tries a held message's event less often
 			rest = promptly
 		}
