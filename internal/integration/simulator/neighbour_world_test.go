@@ -245,6 +245,9 @@ func (w *neighbourWorld) storedMessages() (rows []storedWork) {
 		} else if m.Blocking {
 			row.state = "held"
 		}
+		if w.OnFailure == "block" { // a blocked message is still retried
+			row.attempts = 0
+		}
 		rows = append(rows, row)
 	}
 	return rows
@@ -296,7 +299,7 @@ func (w *neighbourWorld) results() (lines []string) {
 // awaitRest returns the observed side's results once they have stopped changing. Retry delays are
 // random, so only the results at rest are equal in two runs.
 func (w *neighbourWorld) awaitRest() []string {
-	for before := w.results(); ; {
+	for before, began := w.results(), time.Now(); ; {
 		rest := 3 * tick                 // longer than a poll followed by all the attempts of one piece of work
 		if w.Local && w.hasChangedHeld { // the relay tries a held message's event less often
 			rest = promptly
@@ -306,6 +309,9 @@ func (w *neighbourWorld) awaitRest() []string {
 		if slices.Equal(before, after) {
 			w.hasChangedHeld = false
 			return after
+		}
+		if time.Since(began) > recovery {
+			w.t.Fatalf("results still change: %s\n\t%v", linesMissingFrom(before, after), w.plan)
 		}
 		before = after
 	}
