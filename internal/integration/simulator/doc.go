@@ -14,10 +14,12 @@
 //   - order: a key's events follow the order of their commits, even if their transactions overlap.
 //     An event passes an earlier one of its key only if one of the two was parked,
 //     discarded or ignored. Without a broker, the relay's limit on attempts does not release the
-//     key of a blocking consumer.
+//     key of a blocking consumer. While none of a key's events has failed, they also leave the
+//     relay in order across topics.
 //   - kept: a parked correction is not replaced by the event that it corrects, even a delayed one,
 //     and that event is not applied in its place.
-//   - progress: an event or replay starts promptly, unless it is behind a faulty one of its key.
+//   - progress: an event or replay starts promptly, unless it is behind a faulty one of its topic
+//     and key. The events of these plans share their keys among all tenants.
 //     If hanging keys take all of a replica's handlers, others start after their timeout or, with
 //     cancel_slow_after, long before it. That holds too for replays, and if the handlers ignore
 //     their context. A relay does not take such keys for an outage, even if they fill the pool.
@@ -86,6 +88,24 @@
 //   - resolved: after the repairs, an erasure becomes complete, even while other people's events
 //     flow.
 //
+// # Plans with a neighbour
+//
+// These plans, in the files neighbour_*_test.go, have two sides, which are either two tenants or
+// two topics and queues. Both sides use the same keys, payloads, derived ids, unique fields, people
+// and idempotency keys, and each has its own faults, repairs and commands. Some of the neighbour's
+// failures last until the end, and a neighbouring tenant also erases a person.
+//
+// A plan runs first without the neighbour's actions, and then with them. After each action of the
+// observed side, these must be equal in both runs:
+//
+//   - its effects, in the order of their key;
+//   - the state of each of its rows, and the attempts of those that were given up;
+//   - the answers to its enqueues, changes of jobs, commands and requests.
+//
+// Retry delays are random, so a run waits until those results have stopped changing. It therefore
+// finds work that is held back, but not a delay of a few seconds. As a control, each plan runs
+// again with the separation switched off, and must then show a difference.
+//
 // # Managed services
 //
 // Plans with events or jobs can also have these steps:
@@ -139,10 +159,11 @@
 // # Repeating a run
 //
 // A failed plan prints its seed and a shortened plan. An unknown name in FEATURES prints the list
-// of features. To try other seeds on the servers, or to run one call of the sweep, run these in
-// internal/integration:
+// of features. To try other seeds on the servers or with a neighbour, or to run one call of the
+// sweep, run these in internal/integration:
 //
 //	go test -tags servers ./simulator -run TestServers -seed 25 -seeds 24
+//	go test -tags servers,synctests ./simulator -run Neighbour -seed 5 -seeds 6
 //	go test -tags servers,synctests ./simulator -run 'TestSweep$/^attempts$/^AddDeadMessage'
 //	go test -tags servers,synctests ./simulator -run 'OnServers/mysql/^mariadb$/^late-commit$'
 //

@@ -27,7 +27,7 @@ type leak string
 
 const (
 	noLeak     leak = ""
-	sharedKeys leak = "shared keys" // the types have SharedKey, or the sides have one topic and queue
+	sharedKeys leak = "shared keys" // by SharedKey, or by one topic and queue for both sides
 	noScope    leak = "no scope"
 	eraseAll   leak = "erasure of all tenants"
 )
@@ -107,6 +107,8 @@ func (c chooser) neighbourPlan(b boundary, isLocal bool) neighbourPlan {
 			add(c.enqueues(p, key)...)
 		case n < 6 && c.has["restart"]:
 			add(action{Side: observed, Do: "restart"})
+		case n == 6 && b == byTenant:
+			add(c.request(neighbour, key), c.request(observed, key), c.request(observed, key))
 		default:
 			add(c.resolution(p, observed, key))
 		}
@@ -137,6 +139,14 @@ func (c chooser) enqueues(p neighbourPlan, key string) []action {
 		both = append(both, a)
 	}
 	return both
+}
+
+// request returns a request, whose body depends on the person.
+func (c chooser) request(s side, key string) action {
+	return action{
+		Side: s, Do: "request", Key: key, Person: pick(c, "ann", "ann", "cy"),
+		Fault: pick(c, "", "", "fail", "decline"),
+	}
 }
 
 // resolution returns a repair, an operator's command or a change of jobs.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"net/http"
 	"slices"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
 	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -179,6 +181,21 @@ func (w *neighbourWorld) declareJobs(s neighbourStore) {
 	}
 }
 
+// endpoint returns a handler whose response names its tenant, and whose callers all have one id.
+func (w *neighbourWorld) endpoint() http.Handler {
+	declared := &idempotency.Endpoint{
+		Name: "purchase", TextKey: true, TTL: 24 * time.Hour,
+		Errors: []*idempotency.Error{declined(0)},
+	}
+	handle := func(ctx context.Context, tx *sql.Tx, in errand) (errand, error) {
+		tenant := outbox.HeaderFromContext(ctx, tenantHeader)
+		err := w.apply(ctx, tx, piece{side(tenant), "request", in.Label})
+		return errand{Label: in.Label + " of " + tenant}, err
+	}
+	caller := func(*http.Request) string { return "anyone" }
+	return idempotency.Handler(w.operator, declared, caller, handle, idempotency.WithLogger(w.log))
+}
+
 func (w *neighbourWorld) config(r *replica) service.Config {
 	const least, most = 500 * time.Millisecond, time.Second
 	s := w.open(r)
@@ -238,6 +255,8 @@ func (w *neighbourWorld) apply(ctx context.Context, tx any, work piece) error {
 		return errBroken
 	case "permanent":
 		return errInvalid
+	case "decline": // the endpoint stores this error
+		return declined(0)
 	case "snooze": // the odd length keeps its end away from the moments of the actions
 		return snooze(3137 * time.Millisecond)
 	case "long snooze": // it outlasts the plan, so only a command ends it

@@ -117,7 +117,7 @@ type interference struct {
 
 	onlyBy           boundary // empty for both
 	needsBroker      bool
-	ignoresTransport bool // it has only jobs, so it runs only without a broker
+	ignoresTransport bool // it has no events, so it runs only without a broker
 }
 
 var interferences = []interference{
@@ -164,6 +164,10 @@ var interferences = []interference{
 	withTwin("unfinished", "cancel"), withTwin("unfinished", "replace"),
 	withTwin("unfinished", "reschedule"),
 
+	afterRequest("stored response", action{}),
+	afterRequest("stored error", action{Fault: "decline"}),
+	afterRequest("other request body", action{Person: "cy"}),
+
 	{name: "erasure", leak: eraseAll, controlActions: 6, onlyBy: byTenant, plan: neighbourPlan{
 		actions: []action{
 			{Side: neighbour, Do: "post", Key: "a", N: 3, Healthy: 1, Fault: "permanent"},
@@ -207,5 +211,15 @@ func withTwin(unique, do string) interference {
 			{Side: observed, Do: "wait"},
 			{Side: observed, Do: "submit", Key: "a"},
 		}},
+	}
+}
+
+// afterRequest has the observed side use an idempotency key after the neighbour's request.
+func afterRequest(name string, first action) interference {
+	first.Side, first.Do, first.Key = neighbour, "request", "a"
+	own := action{Side: observed, Do: "request", Key: "a"}
+	return interference{
+		name: name, leak: noScope, onlyBy: byTenant, ignoresTransport: true,
+		plan: neighbourPlan{actions: []action{first, own, first, own}},
 	}
 }

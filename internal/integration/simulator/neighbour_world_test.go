@@ -5,6 +5,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -18,7 +19,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// piece is an event or a job of one side.
+// piece is an event, a job or a request of one side.
 type piece struct {
 	side        side
 	kind, label string
@@ -37,7 +38,7 @@ type neighbourWorld struct {
 	lasting  map[piece]bool      // the work that nothing resolves
 	troubled map[piece]bool      // the work that has had a fault, which commands choose from
 	applied  map[string][]string // the labels of the observed side's effects, by kind and key
-	// hasChangedHeld is set from a command on an observed held message until the results are at rest.
+	// hasChangedHeld is set from a command on an observed held message until the next rest.
 	hasChangedHeld bool
 
 	// world.mu guards these.
@@ -98,6 +99,8 @@ func (w *neighbourWorld) act(a action) (answers []string) {
 			}
 			return nil
 		}))
+	case "request":
+		return []string{w.request(ctx, a)}
 	case "repair":
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -151,6 +154,19 @@ func (w *neighbourWorld) write(ctx context.Context, tx *sql.Tx, a action, n int)
 		matched, err := jobs.CancelTx(ctx, w.operator, tx, twins)
 		return fmt.Sprintf("cancelled %+v", matched), err
 	}
+}
+
+// request sends a request whose idempotency key is the action's key, and describes its response.
+func (w *neighbourWorld) request(ctx context.Context, a action) string {
+	label := a.Key + " for " + a.Person
+	w.locked(func() { w.faults[piece{a.Side, "request", label}] = a.Fault })
+
+	r := httptest.NewRequestWithContext(ctx, "POST", "/", strings.NewReader(requestBody(label)))
+	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("Idempotency-Key", `"`+a.Key+`"`)
+	response := httptest.NewRecorder()
+	w.endpoint().ServeHTTP(response, r)
+	return fmt.Sprintf("request %s: %d %s", label, response.Code, response.Body)
 }
 
 // newLabel returns the label of an action's nth event or job, and gives that work its fault. Each
@@ -300,7 +316,8 @@ func (w *neighbourWorld) results() (lines []string) {
 // random, so only the results at rest are equal in two runs.
 func (w *neighbourWorld) awaitRest() []string {
 	for before, began := w.results(), time.Now(); ; {
-		rest := 3 * tick                 // longer than a poll followed by all the attempts of one piece of work
+		// This outlasts a poll, followed by all the attempts of one piece of work.
+		rest := 3 * tick
 		if w.Local && w.hasChangedHeld { // the relay tries a held message's event less often
 			rest = promptly
 		}

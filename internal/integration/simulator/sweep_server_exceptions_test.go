@@ -56,7 +56,7 @@ var unsweptOnServers = map[string]string{
 
 	"FindDuplicateJob": "only a unique job whose id is already stored makes it",
 
-	"AnnounceCopy": withTenants, "IsCopyAnnounced": withTenants,
+	"IsCopyAnnounced": "it needs concurrent requests of two tenants with the same key",
 
 	"ClaimUnheld": "on MySQL, only a handler at READ COMMITTED makes it",
 
@@ -75,7 +75,6 @@ var unsweptOnServers = map[string]string{
 
 const (
 	byOutboxtest   = "only package outboxtest makes it"
-	withTenants    = "only a request to a catalogue with a scope makes it"
 	withRivals     = "it needs two open transactions that enqueue the same job"
 	withoutSpare   = "it needs a server that refuses a second connection"
 	forgetsInOrder = "on PostgreSQL, the runtime forgets events by page instead"

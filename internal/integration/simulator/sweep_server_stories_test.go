@@ -102,6 +102,7 @@ var wholeStories = []story{
 	{name: "jobs", run: twoJobs, onVariants: true},
 	{name: "own-jobs", run: twoJobs, ownTransactions: true},
 	{name: "requests", run: requests, onVariants: true},
+	{name: "tenants-requests", run: requestsOfTenants, hasScope: true},
 	{name: "expired-keys", run: agedKeys, onVariants: true},
 	{name: "held-request", run: heldRequest, startsStopped: true},
 	{name: "strict-jobs", run: twoJobs, onVariants: true, family: "postgresql", isStrict: true},

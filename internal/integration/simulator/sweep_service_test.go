@@ -195,6 +195,9 @@ func processOf[Tx, E any](
 	enqueue func(context.Context, Tx, []E, ...outbox.EnqueueOption) (outbox.ID, error),
 	s sweptStore[Tx],
 ) *process {
+	if w.hasScope {
+		c.parts.Scope = scope
+	}
 	p := &process{catalogue: c, w: w, store: s}
 	p.transact = func(ctx context.Context, f func(any) error) error {
 		return s.Transact(ctx, func(tx Tx) error { return f(tx) })

@@ -33,6 +33,7 @@ type story struct {
 
 	withoutHooks  bool // the jobs have no death handlers
 	hasMiddleware bool // the store has middleware; see useMiddleware
+	hasScope      bool // idempotency keys belong to their tenants
 	startsStopped bool // no process runs until the story calls restart
 
 	relayAttempts, jobAttempts int  // unlimited by default
@@ -122,6 +123,7 @@ var stories = append([]story{
 
 	{name: "requests", run: requests},
 	{name: "finish", run: finishedRequest},
+	{name: "tenants-requests", run: requestsOfTenants, hasScope: true},
 	{name: "expired-keys", run: expiredKeys},
 
 	{name: "store-middleware", run: wrappedHandlers, hasMiddleware: true},

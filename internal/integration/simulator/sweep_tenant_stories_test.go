@@ -1,6 +1,8 @@
 package simulator
 
 import (
+	"context"
+	"net/http"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -9,6 +11,14 @@ import (
 // In the stories of this file, the tenants x, y and z use the same key.
 
 var withTenantKeys = inbox.Config{Scope: scope, TenantKeys: []string{"note"}}
+
+// withOwnerOfKey gives a job or a request its tenant, if its key belongs to one.
+func withOwnerOfKey(ctx context.Context, label string) context.Context {
+	if n := (note{Label: label}); n.EventKey() == tenantsKey {
+		return withTenant(ctx, n.tenant())
+	}
+	return ctx
+}
 
 // tenantsOfOneKey has two tenants whose messages wait in one hold, each with its own backoff. The
 // third tenant passes them, and the second recovers while the first is still snoozed.
@@ -64,4 +74,14 @@ func jobsOfTenants(w *trial) {
 	w.repair("ux1")
 	w.command("jobs replay --all")
 	w.await("ux1", "ux2")
+}
+
+// requestsOfTenants has two tenants who each repeat a request with the same idempotency key.
+func requestsOfTenants(w *trial) {
+	for range 2 {
+		w.request("direct", "ux1", http.StatusOK)
+		w.request("direct", "uy1", http.StatusOK)
+	}
+	w.request("direct", "uy2", http.StatusUnprocessableEntity)
+	w.await("ux1", "uy1")
 }

@@ -218,10 +218,7 @@ func (w *trial) submit(kind, labels string, options ...jobs.Option) {
 	w.Helper()
 	w.commit(labels, func(ctx context.Context, tx any) error {
 		for label := range strings.FieldsSeq(labels) {
-			ctx := ctx
-			if n := (note{Label: label}); n.EventKey() == tenantsKey {
-				ctx = withTenant(ctx, n.tenant())
-			}
+			ctx := withOwnerOfKey(ctx, label)
 			_, err := jobs.Enqueue(ctx, w.store, tx, errand{kind, label}, options...)
 			if err != nil {
 				return err
@@ -236,6 +233,7 @@ func (w *trial) send(endpoint, label string) (status int, body string) {
 	w.Helper()
 	eventually.Succeeds(w, func() error {
 		r := httptest.NewRequest("POST", "/", strings.NewReader(requestBody(label)))
+		r = r.WithContext(withOwnerOfKey(r.Context(), label))
 		r.Header.Set("Content-Type", "application/json")
 		r.Header.Set("Idempotency-Key", `"`+label[:1]+`"`)
 		response := httptest.NewRecorder()
