@@ -25,10 +25,14 @@ func (w *trial) checkStored(answerer, label string) {
 // checkOutcome makes the checks that follow every story.
 func (w *trial) checkOutcome() {
 	for _, from := range []string{
-		"outbox", "outbox_delayed", "outbox_dead", "inbox_dead", "inbox_hold", "inbox_backoff",
+		"outbox", "outbox_delayed", "outbox_dead", "inbox_dead", "inbox_hold",
 		"job WHERE state <> 'done'",
 	} {
 		w.awaitRows(0, from)
+	}
+	// After two failures, a backoff can outlast its message until the consumer next has a hold.
+	if w.simulated && len(w.injector.targets) <= 1 {
+		w.awaitRows(0, "inbox_backoff")
 	}
 	// A begun attempt makes a message look as if it had crashed the process. With a limit on
 	// attempts, one remains if the handler fails and that failure cannot be recorded.

@@ -3,7 +3,6 @@ package simulator
 import (
 	"context"
 	"net/http"
-	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 )
@@ -23,7 +22,8 @@ func withOwnerOfKey(ctx context.Context, label string) context.Context {
 // tenantsOfOneKey has two tenants whose messages wait in one hold, each with its own backoff. The
 // third tenant passes them, and the second recovers while the first is still snoozed.
 func tenantsOfOneKey(w *trial) {
-	w.fail("ux1", inbox.Snooze(time.Hour))
+	// If a message cannot be stored, all tenants of its key wait with it until its snooze ends.
+	w.fail("ux1", inbox.Snooze(4*tick))
 	w.fail("uy1", errBroken)
 	w.publish("ux1 uy1 ux2 uy2 uz1")
 	w.await("uz1")
