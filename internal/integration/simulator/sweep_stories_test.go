@@ -86,6 +86,7 @@ var stories = append([]story{
 		inbox: parking(inbox.Config{}), relayAttempts: 3,
 	},
 	{name: "tenants", run: tenantsOfOneKey, inbox: withTenantKeys},
+	{name: "tenants-in-turn", run: tenantsInTurn, inbox: withQuickRetries(withTenantKeys)},
 	{
 		name: "tenants-local", run: heldTenant, inbox: withTenantKeys,
 		local: new(outboxlocal.PublisherConfig),

@@ -3,6 +3,7 @@ package simulator
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 )
@@ -35,6 +36,27 @@ func tenantsOfOneKey(w *trial) {
 	w.repair("ux1")
 	w.command("inbox retry-now --all")
 	w.await("ux1", "ux2")
+}
+
+// withQuickRetries makes a failed message due again before the consumer returns to its hold.
+func withQuickRetries(c inbox.Config) inbox.Config {
+	c.MinRetryDelay, c.MaxRetryDelay = 100*time.Millisecond, 100*time.Millisecond
+	return c
+}
+
+// tenantsInTurn has a tenant whose failing message is always due. The hold's later tenants must
+// get their turns, both for a first attempt and for a retry.
+func tenantsInTurn(w *trial) {
+	w.fail("ux1", errBroken)
+	w.fail("uy1", errBroken)
+	w.publish("ux1 uy1 uz1")
+	w.await("uz1")
+	w.awaitRows(2, "inbox_backoff")
+
+	w.repair("uy1")
+	w.await("uy1")
+	w.repair("ux1")
+	w.await("ux1")
 }
 
 // heldTenant has a tenant who passes the held message of another.
