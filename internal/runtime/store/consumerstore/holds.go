@@ -25,7 +25,7 @@ type Hold struct {
 type Backoff struct {
 	Head      int64 // the Number of the message
 	Failures  int
-	Remaining time.Duration // until it is due
+	Remaining time.Duration // until it is due; negative if it is overdue
 
 	Topic, KeyTenant string // of the message; only a read sets them
 }

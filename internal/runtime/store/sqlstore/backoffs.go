@@ -23,7 +23,7 @@ func (s inbox) ReadBackoffs(
 	return convert.Map(rows, func(r *query.ListBackoffsRow) consumerstore.Backoff {
 		return consumerstore.Backoff{
 			Head: r.Head, Failures: r.Failures, Topic: r.Topic, KeyTenant: r.KeyTenant,
-			Remaining: time.Duration(max(0, r.RemainingUs)) * time.Microsecond,
+			Remaining: time.Duration(r.RemainingUs) * time.Microsecond,
 		}
 	}), s.failed("inbox: read the backoffs of a hold", err)
 }

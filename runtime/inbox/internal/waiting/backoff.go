@@ -1,9 +1,10 @@
 package waiting
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
@@ -167,6 +168,9 @@ func (p postponed) holdBack(key ordering.Key, number int64) bool {
 
 // readDue returns the first messages of a split hold that may be tried now, given the first page of
 // all its messages. If there are none, it returns the time until there are.
+//
+// A turn of the hold ends at its first failure, so a message that is always due must not always be
+// first. Messages that have not failed therefore go first, and then the one that is most overdue.
 func (w *Store) readDue(
 	ctx context.Context, tx any, h *Hold, p consumerstore.ReadHeldParams, rows []DeadMessage,
 ) (due []DeadMessage, wait time.Duration, _ error) {
@@ -174,32 +178,24 @@ func (w *Store) readDue(
 	if err != nil {
 		return nil, 0, err
 	}
-	waiting, failures := postponed{}, map[int64]int{}
+	slices.SortFunc(backoffs,
+		func(a, b consumerstore.Backoff) int { return cmp.Compare(a.Remaining, b.Remaining) })
+	failures := map[int64]int{}
 	for _, b := range backoffs {
 		failures[b.Head] = b.Failures
-		if b.Remaining > 0 {
-			waiting[ordering.Key{Tenant: b.KeyTenant, Topic: b.Topic, Text: p.Key}] = b.Head
-			if wait == 0 || b.Remaining < wait {
-				wait = b.Remaining
-			}
-		}
 	}
 
-	for due = waiting.leaveOut(rows); len(due) == 0; due = waiting.leaveOut(rows) {
-		topic, _, _ := strings.Cut(h.Key, "\n")
-		_, allWait := waiting[ordering.Key{Topic: topic, Text: p.Key}]
-		if allWait || len(rows) < p.Limit {
-			h.Failures = failures[h.Head] // a lone message is retried by its hold alone
-			return nil, wait, nil
-		}
-
-		p.Hold.Head, p.Limit, p.Passed = rows[len(rows)-1].Number+1, max(p.Limit, minPage), nil
-		for key := range waiting {
-			p.Passed = append(p.Passed, key)
-		}
-		r, err := w.db.ReadHeld(ctx, tx, p)
-		if rows = r.Messages; err != nil {
+	// Each search that finds nothing admits one more of the messages that have failed.
+	for ; ; backoffs = backoffs[1:] {
+		if due, err = w.readPassing(ctx, tx, p, rows, backoffs); err != nil {
 			return nil, 0, err
+		}
+		if len(due) > 0 {
+			break
+		}
+		if backoffs[0].Remaining > 0 {
+			h.Failures = failures[h.Head] // a lone message is retried by its hold alone
+			return nil, backoffs[0].Remaining, nil
 		}
 	}
 
@@ -212,6 +208,35 @@ func (w *Store) readDue(
 		h.Next = consumerstore.Backoff{Head: due[0].Number, Failures: failures[due[0].Number]}
 	}
 	return due, 0, nil
+}
+
+// readPassing returns the first messages of a split hold that wait behind none of the backoffs,
+// given the first page of all its messages.
+func (w *Store) readPassing(
+	ctx context.Context, tx any, p consumerstore.ReadHeldParams, rows []DeadMessage,
+	backoffs []consumerstore.Backoff,
+) ([]DeadMessage, error) {
+	waiting := postponed{}
+	for _, b := range backoffs {
+		key := ordering.Key{Tenant: b.KeyTenant, Topic: b.Topic, Text: p.Key}
+		waiting[key] = min(b.Head, cmp.Or(waiting[key], b.Head))
+	}
+
+	for {
+		passing := waiting.leaveOut(rows)
+		_, allWait := waiting[ordering.Key{Topic: p.Topic, Text: p.Key}]
+		if len(passing) > 0 || allWait || len(rows) < p.Limit {
+			return passing, nil
+		}
+
+		p.Hold.Head, p.Limit = rows[len(rows)-1].Number+1, max(p.Limit, minPage)
+		p.Passed = slices.Collect(maps.Keys(waiting))
+		r, err := w.db.ReadHeld(ctx, tx, p)
+		if err != nil {
+			return nil, err
+		}
+		rows = r.Messages
+	}
 }
 
 // deleteBackoffs deletes the backoffs of messages that have left.
