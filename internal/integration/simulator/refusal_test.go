@@ -18,7 +18,8 @@ var errRefused = errors.New("the broker refuses this event")
 // It passes echoes to the checks.
 type refusingTransport struct {
 	*outboxkafka.Transport
-	w *world
+	w      *world
+	refuse func(*outbox.Message) error
 }
 
 func (t refusingTransport) Publisher(
@@ -28,22 +29,27 @@ func (t refusingTransport) Publisher(
 	if err != nil {
 		return nil, err
 	}
-	return refusingPublisher{p.(transporttest.ClosingPublisher), t.w}, nil
+	return refusingPublisher{p.(transporttest.ClosingPublisher), t.w, t.refuse}, nil
 }
 
 type refusingPublisher struct {
 	transporttest.ClosingPublisher
-	w *world
+	w      *world
+	refuse func(*outbox.Message) error
 }
 
 func (p refusingPublisher) Publish(ctx context.Context, m *outbox.Message) error {
 	if m.Topic == echoTopic {
 		return p.w.receiveEcho(m)
 	}
-	if err := p.w.refusalOf(m); err != nil {
+	if err := p.refuse(m); err != nil {
 		return err
 	}
-	return p.ClosingPublisher.Publish(ctx, m)
+
+	noteAnswer := p.w.notePublishing(m)
+	err := p.ClosingPublisher.Publish(ctx, m)
+	noteAnswer(0, err)
+	return err
 }
 
 func (p refusingPublisher) PublishBatch(ctx context.Context, batch []*outbox.Message) []error {
@@ -55,14 +61,17 @@ func (p refusingPublisher) PublishBatch(ctx context.Context, batch []*outbox.Mes
 			errs[n] = p.w.receiveEcho(m)
 			continue
 		}
-		errs[n] = p.w.refusalOf(m)
+		errs[n] = p.refuse(m)
 		if errs[n] == nil {
 			accepted, places = append(accepted, m), append(places, n)
 		}
 	}
 	if len(accepted) > 0 {
-		for n, err := range p.ClosingPublisher.PublishBatch(ctx, accepted) {
+		noteAnswer := p.w.notePublishing(accepted...)
+		answers := p.ClosingPublisher.PublishBatch(ctx, accepted)
+		for n, err := range answers {
 			errs[places[n]] = err
+			noteAnswer(n, err)
 		}
 	}
 	return errs
@@ -85,7 +94,7 @@ func newBystander[Tx any](w *world, s inbox.Store[Tx], c inbox.Config) *inbox.In
 		}
 	}
 	return inbox.New(bystander, s, routes).
-		Configure(inbox.Config{Catalogue: c.Catalogue, Topics: c.Topics})
+		Configure(inbox.Config{Catalogue: c.Catalogue, Topics: c.Topics[:1]})
 }
 
 // refusalOf returns the refusal of a message, or nil.

@@ -30,6 +30,10 @@ func (w *trial) checkOutcome() {
 	} {
 		w.awaitRows(0, from)
 	}
+	// After two failures, a backoff can outlast its message until the consumer next has a hold.
+	if w.simulated && len(w.injector.targets) <= 1 {
+		w.awaitRows(0, "inbox_backoff")
+	}
 	// A begun attempt makes a message look as if it had crashed the process. With a limit on
 	// attempts, one remains if the handler fails and that failure cannot be recorded.
 	if w.simulated && w.inbox.MaxAttempts == 0 {
