@@ -154,6 +154,7 @@ WHERE i.consumer = ? AND i.event_id > ? AND i.event_id <= ? AND i.handled_at < (
 ORDER BY i.handled_at DESC LIMIT 1
 `
 
+// A message with a backoff is left to HurryHoldsOfBackoffs, so that it is counted once.
 func (q *Queries) HurryHolds(ctx context.Context, numbers []int64) (int64, error) {
 	return query.Count(ctx, q.conn, q.statements.HurryHolds(numbers))
 }
@@ -165,7 +166,8 @@ func (s *Statements) HurryHolds(numbers []int64) query.Statement {
 }
 
 const hurryHolds = `-- name: HurryHolds :execrows
-UPDATE ` + "`" + `zqinbox_inbox_hold` + "`" + ` SET due_at = 0 WHERE head IN (/*SLICE:numbers*/?)
+UPDATE ` + "`" + `zqinbox_inbox_hold` + "`" + ` SET due_at = 0 WHERE ` + "`" + `zqinbox_inbox_hold` + "`" + `.head IN (/*SLICE:numbers*/?)
+  AND ` + "`" + `zqinbox_inbox_hold` + "`" + `.head NOT IN (SELECT b.head FROM ` + "`" + `zqinbox_inbox_backoff` + "`" + ` b)
 `
 
 // Each line of passed has a topic, a space and a tenant, whose messages are left out.

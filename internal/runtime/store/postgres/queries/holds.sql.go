@@ -181,6 +181,7 @@ WHERE i.consumer = $1 AND i.event_id > $2 AND i.event_id <= $3 AND i.handled_at 
 ORDER BY i.handled_at DESC LIMIT 1
 `
 
+// A message with a backoff is left to HurryHoldsOfBackoffs, so that it is counted once.
 func (q *Queries) HurryHolds(ctx context.Context, numbers []int64) (int64, error) {
 	return Count(ctx, q.conn, q.statements.HurryHolds(numbers))
 }
@@ -190,7 +191,8 @@ func (s *Statements) HurryHolds(numbers []int64) query.Statement {
 }
 
 const hurryHolds = `-- name: HurryHolds :execrows
-UPDATE "zqschema"."zqinbox_inbox_hold" SET due_at = 'epoch' WHERE head = ANY ($1::bigint[])
+UPDATE "zqschema"."zqinbox_inbox_hold" SET due_at = 'epoch' WHERE "zqinbox_inbox_hold".head = ANY ($1::bigint[])
+  AND "zqinbox_inbox_hold".head NOT IN (SELECT b.head FROM "zqschema"."zqinbox_inbox_backoff" b)
 `
 
 // Each line of passed has a topic, a space and a tenant, whose messages are left out.
