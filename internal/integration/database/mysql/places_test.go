@@ -274,3 +274,26 @@ func TestAHandlersOwnEnqueueIsPlacedAtItsCommit(t *testing.T) {
 	isLast := fmt.Sprintf("id = X'%x' AND seq = (SELECT MAX(seq) FROM job)", last.ID[:])
 	w.equal("the handler's job is last", w.count("job WHERE "+isLast), 1)
 }
+
+func TestEventsThatAProcedureHasCommittedKeepTheirPlaces(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t).throughWatch()
+	w.exec("CREATE PROCEDURE commits() COMMIT")
+	tx := w.begin(thing("a", 1))
+	w.execIn(tx, "CALL commits()")
+	w.enqueue(thing("a", 2))
+	w.must(tx.Commit())
+	w.wantOrder("a1 a2")
+}
+
+func TestATransactionThatCouldNotLockItsKeysDoesNotCommit(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	open := w.begin(thing("a", 1))
+	tx := w.throughWatch("innodb_lock_wait_timeout=1").begin(thing("a", 2))
+	_, err := tx.ExecContext(t.Context(), "COMMIT")
+	w.fails(err, "Error 1205")
+	w.must(open.Commit())
+	w.fails(tx.Commit(), "Error 1205")
+	w.wantOrder("a1")
+}

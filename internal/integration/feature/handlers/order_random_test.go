@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 )
 
@@ -114,7 +115,10 @@ func (l *ledger) writeAtRandom(r *rand.Rand, account, value int) {
 
 	// A writer on an unwatched pool locks the key at its enqueue, and so can deadlock with any
 	// other.
-	isDeadlock := l.driver == "mysql" && strings.Contains(err.Error(), "Error 1213")
+	// So can a rollback to a savepoint on MySQL itself, which leaves a gap lock.
+	mayDeadlock := l.driver == "mysql" ||
+		l.family == "mysql" && mysqlenv.Default() == mysqlenv.MySQL
+	isDeadlock := mayDeadlock && strings.Contains(err.Error(), "Error 1213")
 	if !isDeadlock {
 		l.want("the transaction's error", err, errRefused)
 	}

@@ -20,9 +20,15 @@ func (s *Server) CheckTx(ctx context.Context, tx *sql.Tx) error {
 	if is(err, inTransaction) {
 		return nil
 	}
-	if err == nil { // a proxy may have answered
-		err = exec(ctx, tx, "SAVEPOINT outboxgen_check")
+	if err != nil {
+		return err
 	}
+	return checkWithSavepoint(ctx, tx) // a proxy may have answered
+}
+
+// checkWithSavepoint returns errRolledBack outside a transaction, where a savepoint ends at once.
+func checkWithSavepoint(ctx context.Context, tx Querier) error {
+	err := exec(ctx, tx, "SAVEPOINT outboxgen_check")
 	if err == nil {
 		err = exec(ctx, tx, "RELEASE SAVEPOINT outboxgen_check")
 	}

@@ -26,6 +26,7 @@ type places struct {
 
 	mu     sync.Mutex
 	tables []*placedTable
+	err    error // of BeforeCommit, after which the transaction must not commit
 }
 
 // placedTable is the part of places that concerns the outbox or the table of jobs.
@@ -117,25 +118,34 @@ func (p *places) noteInsert(query string, args []any, result sql.Result, began t
 func (p *places) HasWork() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.tables) > 0
+	return len(p.tables) > 0 || p.err != nil
 }
 
 // Ended implements mysqlwatch.Hook.
 func (p *places) Ended() { hooked.Delete(p.tx) }
 
-// BeforeCommit locks the keys, and renumbers the rows if another transaction has overtaken them.
+// BeforeCommit implements mysqlwatch.Hook.
 func (p *places) BeforeCommit(ctx context.Context, run mysqlwatch.Exec) error {
 	p.mu.Lock()
 	tables := slices.DeleteFunc(p.tables, func(t *placedTable) bool { return len(t.rows) == 0 })
+	err := p.err
 	p.tables = nil
-	p.mu.Unlock()
-	if len(tables) == 0 {
-		return nil
+	p.mu.Unlock() // the connection calls HasWork for each of the statements
+	if err != nil || len(tables) == 0 {
+		return err
 	}
 
-	conn := execOnly{exec: run}
+	err = p.place(ctx, execOnly{exec: run}, tables)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.err = err
+	return err
+}
+
+// place locks the keys, and renumbers the rows if another transaction has overtaken them.
+func (p *places) place(ctx context.Context, conn Querier, tables []*placedTable) error {
 	isOvertaken, err := p.lockAll(ctx, conn, tables)
-	if err != nil || !isOvertaken {
+	if err != nil || !isOvertaken || p.hasEndedUnseen(ctx, conn) {
 		return err
 	}
 	for _, t := range tables {
@@ -145,6 +155,13 @@ func (p *places) BeforeCommit(ctx context.Context, run mysqlwatch.Exec) error {
 	}
 	_, err = p.lockAll(ctx, conn, tables) // records the new places
 	return err
+}
+
+// hasEndedUnseen reports whether a user's transaction has ended early, as when a procedure commits.
+// Its rows must then stay, because a relay may have read them. The store's own transactions have a
+// guard instead.
+func (p *places) hasEndedUnseen(ctx context.Context, conn Querier) bool {
+	return p.tx != nil && checkWithSavepoint(ctx, conn) == errRolledBack
 }
 
 // lockAll calls lock for each catalogue that has its own outbox_key, in the order of their names.

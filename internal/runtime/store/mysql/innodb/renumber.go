@@ -78,7 +78,7 @@ func justAbove(id [16]byte) [16]byte {
 }
 
 // move puts rows in the place of the placeholders of one INSERT. As in Conn.Delete, the joins lock
-// no other rows. An attempt shows that a procedure has committed the row, which must then stay.
+// no other rows. A row with an attempt has been committed by a procedure, and must stay.
 func (t orderedTable) move(ctx context.Context, conn Querier, rows []insertedRow, to int64) error {
 	list, _ := json.Marshal(convert.Map(rows, // cannot fail on numbers
 		func(r insertedRow) [2]int64 { return [2]int64{r.first, int64(r.n)} }))
@@ -102,7 +102,7 @@ func (r *renumberRights) allow(ctx context.Context, conn Querier, t orderedTable
 	if known, ok := r.byTable.Load(t.name); ok {
 		return known.(bool), nil
 	}
-	err := exec(ctx, conn, "UPDATE `"+t.name+"` SET seq = seq WHERE FALSE LIMIT 1")
+	err := exec(ctx, conn, "UPDATE `"+t.name+"` SET seq = seq + attempts WHERE FALSE LIMIT 1")
 	if err == nil {
 		err = exec(ctx, conn, "DELETE FROM `"+t.name+"` WHERE FALSE LIMIT 1")
 	}

@@ -93,9 +93,11 @@ func (c *Conn) endHook() {
 
 var (
 	commits = regexp.MustCompile(`(?is)^` + comments +
-		`(?:(?:COMMIT|START\s+TRANSACTION|TRUNCATE|CREATE|ALTER|DROP|RENAME|LOCK|` +
-		`ANALYZE\s+TABLE|CHECK|OPTIMIZE|REPAIR|FLUSH|GRANT|REVOKE)\b|` +
-		`BEGIN(?:\s+WORK)?\s*;?\s*$|SET\b.*\bAUTOCOMMIT\b)`)
+		`(?:(?:COMMIT|START\s+TRANSACTION|TRUNCATE|CREATE|ALTER|DROP|RENAME|LOCK|CHECK|OPTIMIZE|` +
+		`REPAIR|FLUSH|RESET|GRANT|REVOKE|SET\s+PASSWORD|CACHE\s+INDEX|` +
+		`ANALYZE\s+(?:(?:LOCAL|NO_WRITE_TO_BINLOG)\s+)?TABLES?)\b|` +
+		`BEGIN(?:\s+WORK)?\s*;?` + comments + `$|` +
+		`SET\b.*\bAUTOCOMMIT\s*:?=\s*'?(?:1|ON|TRUE)\b)`)
 	staysOpen = regexp.MustCompile(`(?is)^` + comments +
 		`(?:(?:CREATE|DROP)\s+(?:OR\s+REPLACE\s+)?TEMPORARY|DROP\s+PREPARE)\b`)
 )
