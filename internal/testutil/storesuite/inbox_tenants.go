@@ -181,3 +181,14 @@ func (c *consuming[Tx]) testReplaysOfTenants() {
 	w.expect("s1 s2 topic")
 	w.expect("s1 s2 topic")
 }
+
+func (c *consuming[Tx]) testManyFailingTenants() {
+	w := c.waiter(withTenants(inbox.Config{}), inbox.RetryConfig{})
+	var next []*outbox.Message
+	for n := range 12 {
+		next = append(next, of(fmt.Sprint("tenant ", n), "bad"))
+	}
+	w.deliver(14, of("north", "bad"), append(next, of("south", "s"))...)
+	c.must(w.retrier.RunOnce(c.Context()))
+	c.equal("applied in one turn", strings.Join(w.applied, " "), "s")
+}

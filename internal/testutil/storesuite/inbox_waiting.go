@@ -30,6 +30,7 @@ func TestWaitingInbox[Tx any](t *testing.T, open func(t *testing.T) InboxHarness
 		"a message without a tenant waits for all":       (*consuming[Tx]).testNoTenant,
 		"an earlier release sees a tenant's hold":        (*consuming[Tx]).testEarlierRelease,
 		"operators free the key of one tenant":           (*consuming[Tx]).testFreeingOneTenant,
+		"many failing tenants delay no other":            (*consuming[Tx]).testManyFailingTenants,
 		"each tenant has its own backoff":                (*consuming[Tx]).testBackoffOfEachTenant,
 		"the topics of one queue pass each other":        (*consuming[Tx]).testTopicsOfOneQueue,
 		"a failed replay holds back no other tenant":     (*consuming[Tx]).testReplaysOfTenants,

@@ -21,8 +21,24 @@ const (
 // attemptFunc is the type of RetryConfig.Attempt.
 type attemptFunc = func(context.Context, *outbox.Message, int) (Outcome, time.Duration, error)
 
-// retryHold takes a due hold and retries its messages until one fails, which it returns.
+// retryHold takes a due hold and retries its messages until one fails, which it returns. A split
+// hold continues after the first failure of a message, as deliveries would, so that the failures of
+// many tenants do not add up to a long wait for the others.
 func (w *Store) retryHold(
+	ctx context.Context, h Hold, r *Retrier, p *permit,
+) (*entry, error) {
+	stuck, err := w.retryUntilFailure(ctx, h, r, p)
+	for err == nil && stuck != nil && stuck.number == 1 && w.splitsHolds() {
+		var next *entry
+		if next, err = w.retryUntilFailure(ctx, h, r, p); next == nil {
+			break
+		}
+		stuck = next
+	}
+	return stuck, err
+}
+
+func (w *Store) retryUntilFailure(
 	ctx context.Context, h Hold, r *Retrier, p *permit,
 ) (*entry, error) {
 	if !w.holds.readsReservations.Load() {
