@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
@@ -16,6 +17,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -171,6 +173,68 @@ func TestAnUnseenWriterLocksOnlyItsOwnTopic(t *testing.T) {
 		w.must(transact(w, func(tx *sql.Tx) { w.enqueueIn(tx, thing(order.EventKey(), 2)) }))
 		w.fails(transact(w, func(tx *sql.Tx) { w.enqueueIn(tx, order) }), "Error 1205")
 		w.equal("events", w.count("outbox"), 2)
+	})
+}
+
+// scoped is an event whose key belongs to its tenant.
+type scoped struct{ events.ThingHappenedV1 }
+
+func (s scoped) EventType() outbox.EventType {
+	t := s.ThingHappenedV1.EventType()
+	t.Scope = outbox.Scope{Header: "tenant"}
+	return t
+}
+
+func TestAnUnseenWriterLocksOnlyItsOwnTenant(t *testing.T) {
+	forEachSeenWay(t, func(w, unseen *world, transact seen) {
+		enqueueFor := func(w *world, tenant string) func(*sql.Tx) {
+			return func(tx *sql.Tx) {
+				list := []events.Event{scoped{events.ThingHappenedV1{Entity: "a"}}}
+				_, err := w.store.EnqueueVersions(w.Context(), tx, list,
+					outbox.WithHeader("tenant", tenant))
+				w.must(err)
+			}
+		}
+		open, err := unseen.pool.BeginTx(w.Context(), nil)
+		w.must(err)
+		defer func() { _ = open.Rollback() }()
+		enqueueFor(unseen, "north")(open)
+
+		w.must(inBeginTx(unseen, enqueueFor(unseen, "south")))
+		w.must(transact(w, enqueueFor(w, "south")))
+		w.fails(transact(w, enqueueFor(w, "north")), "Error 1205")
+		w.equal("events", w.count("outbox"), 2)
+	})
+}
+
+// Without the report, the relay could pass the new seqs before the rows have moved there.
+func TestASlowRenumberingIsReported(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.exec("CREATE TRIGGER stall BEFORE UPDATE ON outbox FOR EACH ROW DO SLEEP(0.3)")
+	w.must(inTransact(w, func(tx *sql.Tx) {
+		w.enqueueIn(tx, thing("a", 2), thing("a", 3))
+		w.enqueue(thing("a", 1))
+	}))
+
+	w.wantOrder("a1 a2 a3")
+	w.equal("reports of the moved rows", w.count("outbox_slow WHERE "+
+		"first_seq = (SELECT seq FROM outbox ORDER BY seq LIMIT 1 OFFSET 1) AND "+
+		"last_seq = (SELECT MAX(seq) FROM outbox)"), 1)
+}
+
+func TestAnOldTransactionGetsNewPlacesAfterItsLocksWerePruned(t *testing.T) {
+	t.Parallel()
+	database := newWorld(t).database
+	synctest.Test(t, func(t *testing.T) {
+		w := (&world{T: t, database: database}).with()
+		w.must(inTransact(w, func(tx *sql.Tx) {
+			w.enqueueIn(tx, thing("a", 2))
+			w.enqueue(thing("a", 1))
+			time.Sleep(5 * time.Minute) // of the fake clock; upkeep may then prune the locks
+			w.exec("DELETE FROM outbox_key")
+		}))
+		w.wantOrder("a1 a2")
 	})
 }
 
