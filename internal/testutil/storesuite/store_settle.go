@@ -84,6 +84,7 @@ func testRetry(w *world) {
 		},
 	}), 2)
 	for _, m := range w.all() {
+		w.equal("has failed", m.HasFailed, m.Position != all[2].Position)
 		switch m.Position {
 		case all[0].Position:
 			w.equal("the one that waits",

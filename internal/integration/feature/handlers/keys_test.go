@@ -26,6 +26,7 @@ func TestKeysOfJobsBelongToTheirTenant(t *testing.T) {
 	runTable(t, []row{
 		{name: "a dead job holds only its tenant", kinds: "job", run: deadJobOfATenant},
 		{name: "a job without a tenant is ordered with all", kinds: "job", run: jobOfAllTenants},
+		{name: "jobs enqueued in bulk keep their tenant", kinds: "job", run: bulkJobsOfATenant},
 		{name: "a shared key holds every tenant", kinds: "job", run: sharedJobKey},
 		{name: "a job that was blocked for any tenant runs", kinds: "job", run: blockedByAnyTenant},
 		{name: "another tenant does not separate twins", kinds: "job", run: twinsOfATenant},
@@ -125,6 +126,21 @@ func jobOfAllTenants(w *world) {
 	s.wantRun("bad2 s1")
 	s.discard(north)
 	s.wantRun("n all s2")
+}
+
+func bulkJobsOfATenant(w *world) {
+	s := newMoves(w)
+	addMany := func(tenant, first, second string) {
+		w.as(tenant, func(t tx) error {
+			_, err := jobs.EnqueueMany(t, w.jobs, t.raw, []move{{first, s.kind}, {second, s.kind}})
+			return err
+		})
+	}
+
+	addMany("north", "bad", "n")
+	s.wantRun("bad")
+	addMany("south", "s1", "s2")
+	s.wantRun("s1 s2")
 }
 
 func sharedJobKey(w *world) {
