@@ -15,12 +15,17 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
+	"github.com/outboxgen/outboxgen/internal/runtime/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // eachScopedEngine is eachEngine for a service with a scope.
@@ -172,6 +177,48 @@ func TestChangeByKeyNeedsATenantIfSeveralHaveTheKey(t *testing.T) {
 	})
 }
 
+// eachEngineWithPublished runs a test with one published event of the north and one of the south,
+// which both have the key 42.
+func eachEngineWithPublished(t *testing.T, test func(*world)) {
+	eachEngine(t, "personal", func(w *world) {
+		w.Scope = outbox.Scope{Header: "tenant"}
+		parts.Of(w.Store).Scope = w.Scope
+		w.enqueueFor("north", sample.Invoiced)
+		w.enqueueFor("south", sample.Invoiced)
+		w.drain(func(context.Context, *outbox.Message) error { return nil })
+		test(w)
+	})
+}
+
+func TestEventsReplayByKeyNeedsATenantIfSeveralHaveTheKey(t *testing.T) {
+	eachEngineWithPublished(t, func(w *world) {
+		const replay = "events replay --consumer loyalty --key 42 --write --reason test"
+		w.command(replay).has(`"north", "south"`, "add --tenant or --all-tenants")
+		w.want("after the refusal", w.count(eventstore.StatePending), 0)
+
+		w.command(replay + " --tenant north").is(operate.ExitOK)
+		w.want("after choosing a tenant", w.count(eventstore.StatePending), 1)
+	})
+}
+
+func TestKeyOfAReplayedEventBelongsToItsTenant(t *testing.T) {
+	eachEngineWithPublished(t, func(w *world) {
+		types := sample.Types()
+		for n := range types {
+			types[n].Scope = w.Scope
+		}
+		servicetest.Command(w, servicetest.OnStore(w.Store, types...),
+			"events replay --consumer loyalty --all --write --reason test")
+
+		var tenants []string
+		w.must(operation.EachEvent(w.Context(), parts.Of(w.Store), eventstore.StatePending,
+			storage.Filter{},
+			func(e *eventstore.EventStatus) { tenants = append(tenants, e.KeyTenant) }))
+		slices.Sort(tenants)
+		w.want("the tenants of the keys", tenants, "[north south]")
+	})
+}
+
 func TestHistoryFollowsOneTenantsKey(t *testing.T) {
 	eachScopedEngine(t, func(w *world) {
 		dead := w.killFor(sample.Invoiced, "north", "south")
@@ -260,5 +307,25 @@ func TestEachTenantsMessagesHaveTheirOwnBlockerAndRetry(t *testing.T) {
 		w.command("inbox park " + south[0] + write).has(`"events":1,`)
 		w.want("after parking", w.blockers(south[1]), "[]")
 		w.want("waiting", w.listed("waiting"), slices.Concat(north, south[1:]))
+	})
+}
+
+// The north's first message has not been applied, which says nothing about the south's handler.
+func TestParkAsksAboutTheHandlerOfEachTenant(t *testing.T) {
+	eachScopedEngine(t, func(w *world) {
+		north, south := w.holdFor("north", time.Hour), w.holdFor("south", time.Hour)
+
+		// The south's handler has committed, but its consumer has not deleted the message yet.
+		store := parts.Of(w.Store).Inbox
+		applied := consumerstore.ClaimParams{Consumer: "capturer", Event: uuid.MustParse(south[0])}
+		_, err := store.InTx(w.Context(), inboxstore.InTxParams[any]{Run: func(tx any) error {
+			_, err := store.Claim(w.Context(), tx, applied)
+			return err
+		}})
+		w.must(err)
+
+		w.command("inbox park --waiting --key 42 --all-tenants --json --write --reason test").
+			has(`"events":3,`)
+		w.command("inbox list").has(north...).has(south[1]).lacks(south[0])
 	})
 }
