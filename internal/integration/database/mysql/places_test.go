@@ -91,10 +91,10 @@ func TestOvertakenEventsGetNewPlacesAtTheCommit(t *testing.T) {
 	forEachSeenWay(t, func(w, unseen *world, transact seen) {
 		w.must(transact(w, func(tx *sql.Tx) {
 			w.enqueueIn(tx, thing("a", 2), thing("b", 1))
+			w.must(transact(w, func(rival *sql.Tx) { w.enqueueIn(rival, thing("a", 1)) }))
 			w.execIn(tx, "SAVEPOINT undone")
 			w.enqueueIn(tx, thing("a", 99))
 			w.execIn(tx, "ROLLBACK TO SAVEPOINT undone")
-			w.must(transact(w, func(rival *sql.Tx) { w.enqueueIn(rival, thing("a", 1)) }))
 			w.enqueueIn(tx, thing("a", 3))
 		}))
 		w.wantOrder("a1 a2 b1 a3")
