@@ -76,20 +76,27 @@ func ReadRetry(
 }
 
 // retryAmong returns the retry of a message whose hold has a backoff for each tenant and topic that
-// has failed. The hold is due when the first of all its messages is.
+// has failed. The hold is due when the first of all its messages is. A queued message that is
+// ordered with none of those failures has no retry, because the hold's time is then another's.
 func retryAmong(
 	backoffs []consumerstore.Backoff, d *inboxstore.DeadMessage, holdDue, now time.Time,
 ) Retry {
 	retry, own := Retry{At: holdDue.UTC()}, MessageOrder(d)
+	isOnlyQueued := d.Waiting() && d.Error == ""
 	for _, b := range backoffs {
 		failed := ordering.Key{Tenant: b.KeyTenant, Topic: b.Topic, Text: d.Key}
 		if b.Head > d.Number || !failed.IsOrderedWith(own) {
 			continue
 		}
+		isOnlyQueued = false
 		retry.IsBehind = retry.IsBehind || b.Head < d.Number
 		if due := now.Add(b.Remaining); due.After(retry.At) {
 			retry.At = due.UTC()
 		}
+	}
+
+	if isOnlyQueued {
+		return Retry{}
 	}
 	return retry
 }

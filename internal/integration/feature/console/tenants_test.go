@@ -75,7 +75,22 @@ func (w *world) captureFor(tenant string) string {
 }
 
 // holdFor stores a message with the key 42 that fails until its next retry, and one behind it.
-func (w *world) holdFor(tenant string, delay time.Duration) (ids []string) {
+func (w *world) holdFor(tenant string, delay time.Duration) []string {
+	return w.holdMessages(delay, messageFor(tenant), messageFor(tenant))
+}
+
+// messageFor returns a message with the key 42.
+func messageFor(tenant string) *outbox.Message {
+	return &outbox.Message{
+		ID: uuid.New(), Type: sample.Placed.Name, Version: 1, Topic: sample.Placed.Topic,
+		Key: "42", ContentType: eventstore.ContentType, CreatedAt: time.Now(),
+		Payload: []byte(`{"sku":"42","quantity":1,"total":1,"email":""}`),
+		Headers: map[string]string{"tenant": tenant},
+	}
+}
+
+// holdMessages stores a message that fails until its next retry, and the others behind it.
+func (w *world) holdMessages(delay time.Duration, all ...*outbox.Message) (ids []string) {
 	h := w.Consumer("capturer", func(sample.Order) error { return errors.New("no stock") })
 	retrier := inbox.NewRetrier(h, inbox.RetryConfig{Attempt: func(
 		ctx context.Context, m *outbox.Message, _ int,
@@ -83,22 +98,15 @@ func (w *world) holdFor(tenant string, delay time.Duration) (ids []string) {
 		outcome, err := h.Handle(ctx, m)
 		return outcome, delay, err
 	}})
-	var all []*outbox.Message
-	for range 2 {
-		m := &outbox.Message{
-			ID: uuid.New(), Type: sample.Placed.Name, Version: 1, Topic: sample.Placed.Topic,
-			Key: "42", ContentType: eventstore.ContentType, CreatedAt: time.Now(),
-			Payload: []byte(`{"sku":"42","quantity":1,"total":1,"email":""}`),
-			Headers: map[string]string{"tenant": tenant},
-		}
-		all, ids = append(all, m), append(ids, m.ID.String())
+	for _, m := range all {
+		ids = append(ids, m.ID.String())
 	}
 
 	w.must(h.(inbox.Maintained).Upkeep(w.Context()))
 	_, cause := h.Handle(w.Context(), all[0])
-	n, err := retrier.Store(w.Context(), all[0], cause, delay, all[1])
+	n, err := retrier.Store(w.Context(), all[0], cause, delay, all[1:]...)
 	w.must(err)
-	w.want("stored", n, 2)
+	w.want("stored", n, len(all))
 	return ids
 }
 
