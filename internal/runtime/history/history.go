@@ -47,7 +47,8 @@ type Reader struct {
 	Since time.Duration // defaults to DefaultSince or, with All, to no limit
 	All   bool          // lifts the bounds
 	// Tenant, unless it is empty, leaves out the work of other tenants. Their work is still found
-	// if it holds a key for all tenants, because the tenant's work may be waiting for it.
+	// if it holds a key for all tenants, directly or through work without a tenant that waits
+	// behind it, because the tenant's work may be waiting for it.
 	Tenant string
 
 	Reveal bool // shows the errors that may quote personal data
@@ -169,12 +170,6 @@ func (r Reader) OfKey(ctx context.Context, key string) (*Story, error) {
 	s.addProblems(ctx)
 	s.Entries, s.ByArgument = s.Entries[:own], s.Entries[own:]
 	return s.finish()
-}
-
-// isForeign reports whether a row belongs to another tenant than the search's, and cannot delay it.
-func (s *search) isForeign(typeName string, headers map[string]string, holdsForAll bool) bool {
-	tenant := s.tenants.Of(typeName, headers)
-	return s.Tenant != "" && tenant != "" && tenant != s.Tenant && !holdsForAll
 }
 
 // takeByHeader gives an empty story the rows of the first propagated header that equals the key. It

@@ -67,6 +67,7 @@ func (s *search) scanJobs(
 	holds := survey.JobHolds{Store: store}
 
 	var own, named []*Entry
+	var held chains[jobs.Status]
 	s.read(ctx, rows, func(ctx context.Context) error {
 		for j, err := range jobs.OperatorOf(store).List(ctx, f) {
 			if err != nil || !admit() {
@@ -76,7 +77,7 @@ func (s *search) scanJobs(
 			if err != nil {
 				return err
 			}
-			if s.isForeign(j.Type, j.Headers, isHolder && j.KeyTenant == "" && j.Key == s.key) {
+			if !s.examineJob(j, isHolder, &held) {
 				continue
 			}
 			t := operation.JobType(store, j.Type)
@@ -98,7 +99,32 @@ func (s *search) scanJobs(
 	named = s.newest(named, rows, f.State.Unfinished())
 	s.take(own...)
 	s.named = append(s.named, named...)
+
+	for _, j := range held.starts() {
+		e := s.addJob(j, operation.JobType(store, j.Type))
+		e.Blocking = true
+		if key != "" {
+			s.take(e)
+		}
+	}
 	return isComplete && len(own)+len(named) == found
+}
+
+// examineJob is examineEvent for a job. A job that has failed holds its key during its retry too.
+func (s *search) examineJob(j jobs.Status, isHolder bool, held *chains[jobs.Status]) (isOwn bool) {
+	isForeign := s.isForeign(j.Type, j.Headers)
+	if s.key == "" || j.Key != s.key {
+		return !isForeign
+	}
+
+	own := lane{topic: j.Queue}
+	if j.KeyTenant == "" && j.State.Unfinished() {
+		held.addShared(own, j.Seq)
+	}
+	if isForeign && (isHolder || j.State.Unfinished() && j.Error != "") {
+		held.addHolder(j, own, j.Seq, j.KeyTenant)
+	}
+	return !isForeign
 }
 
 // keyFieldsOf returns the field of the key of each event and job in a store's catalogue.

@@ -92,6 +92,7 @@ func (s *search) readPossibleEffects(ctx context.Context, from time.Time) {
 // readEvents reads the states in the order in which an event passes through them, so that it cannot
 // miss an event that moves meanwhile. Since applies only to published events.
 func (s *search) readEvents(ctx context.Context, f storage.Filter, since time.Time) {
+	var held chains[eventstore.EventStatus]
 	for _, state := range []eventstore.State{
 		eventstore.StateDelayed, eventstore.StatePending, eventstore.StateDead,
 		eventstore.StatePublished,
@@ -108,8 +109,7 @@ func (s *search) readEvents(ctx context.Context, f storage.Filter, since time.Ti
 				if !admit() {
 					return false, nil
 				}
-				holdsForAll := e.KeyTenant == "" && e.Key == s.key && s.Survey.HoldsKey(&e)
-				if !s.isForeign(e.TypeName(), e.Headers, holdsForAll) {
+				if s.examineEvent(&e, &held) {
 					found = append(found, e)
 				}
 				if state == eventstore.StatePublished && f.IDs == nil && !selectsOwn(f) {
@@ -127,6 +127,53 @@ func (s *search) readEvents(ctx context.Context, f storage.Filter, since time.Ti
 			s.addEvent(e)
 		}
 	}
+
+	for _, e := range held.starts() {
+		s.addEvent(e)
+	}
+}
+
+// examineEvent reports whether an event is one of the search's tenant. It also records the event's
+// part in the chains of the key.
+func (s *search) examineEvent(
+	e *eventstore.EventStatus, held *chains[eventstore.EventStatus],
+) (isOwn bool) {
+	isForeign := s.isForeign(e.TypeName(), e.Headers)
+	if s.key == "" || e.Key != s.key {
+		return !isForeign
+	}
+
+	own, anyTopic := lane{topic: e.Topic}, lane{}
+	if e.KeyTenant == "" && e.State == eventstore.StatePending {
+		held.addShared(own, e.Seq)
+		held.addShared(anyTopic, e.Seq)
+	}
+	switch {
+	case isForeign && s.Survey.IsFailing(e):
+		held.addHolder(*e, own, e.Seq, e.KeyTenant)
+	case isForeign && s.Survey.HoldsKey(e): // a delay holds the key in all topics
+		held.addHolder(*e, anyTopic, e.Seq, e.KeyTenant)
+	}
+	return !isForeign
+}
+
+// examineMessage is examineEvent for a message.
+func (s *search) examineMessage(
+	d *inboxstore.DeadMessage, held *chains[inboxstore.DeadMessage],
+) (isOwn bool) {
+	isForeign := s.isForeign(d.TypeName(), d.Headers)
+	if s.key == "" || d.Key != s.key {
+		return !isForeign
+	}
+
+	own := lane{d.Consumer, d.Topic}
+	if d.KeyTenant == "" && d.Blocking {
+		held.addShared(own, d.Number)
+	}
+	if isForeign && d.Blocking && d.Error != "" {
+		held.addHolder(*d, own, d.Number, d.KeyTenant)
+	}
+	return !isForeign
 }
 
 // noteOlderEvents notes the bound on time, if the store has events beyond it.
@@ -152,6 +199,7 @@ func (s *search) readMessages(ctx context.Context, f storage.Filter) {
 	const rows = "parked and waiting messages"
 	admit := s.counter(rows, selectsOwn(f))
 	var found []inboxstore.DeadMessage
+	var held chains[inboxstore.DeadMessage]
 	p := inboxstore.ListDeadMessagesParams{
 		Filter: inboxstore.Filter{Filter: f, State: inboxstore.StateAny}, Limit: pageSize,
 	}
@@ -163,8 +211,7 @@ func (s *search) readMessages(ctx context.Context, f storage.Filter) {
 					return nil
 				}
 				p.After = d.Number
-				holdsForAll := d.KeyTenant == "" && d.Key == s.key && d.Blocking && d.Error != ""
-				if !s.isForeign(d.TypeName(), d.Headers, holdsForAll) {
+				if s.examineMessage(&d, &held) {
 					found = append(found, d)
 				}
 			}
@@ -177,7 +224,7 @@ func (s *search) readMessages(ctx context.Context, f storage.Filter) {
 		}
 	})
 
-	for _, d := range found {
+	for _, d := range append(found, held.starts()...) {
 		var retry operation.Retry
 		isWanted := selectsOwn(f) || f.IDs != nil // a scan for effects has too many messages
 		if isWanted && d.Waiting() && d.Error != "" {

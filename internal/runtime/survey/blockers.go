@@ -1,12 +1,14 @@
 package survey
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
+	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
@@ -47,19 +49,43 @@ func (r *Reader) IsFailing(e *eventstore.EventStatus) bool {
 	return e.Blocking || e.Error != "" && r.HoldsKey(e)
 }
 
+// passesOn reports whether a blocker's own wait can have a cause that the waiting work is not
+// ordered with. That is so if only the waiting work's key belongs to a tenant.
+func passesOn(blocker, waiting ordering.Key) bool {
+	return blocker.Tenant == "" && waiting.Tenant != ""
+}
+
 // EventBlocker returns the first unpublished event for which a pending event waits. That event has
-// the same topic, unless nothing has failed in its own.
-func (r *Reader) EventBlocker(ctx context.Context, e *eventstore.EventStatus) (b Blocker, _ error) {
+// the same topic, unless nothing has failed in its own. If it has no tenant, and only waits for
+// another tenant's failure or delay, that tenant's event is returned instead.
+func (r *Reader) EventBlocker(ctx context.Context, e *eventstore.EventStatus) (Blocker, error) {
 	if e.State != eventstore.StatePending || !r.isOrdered(e) {
-		return b, nil
+		return Blocker{}, nil
+	}
+	first, err := r.eventBefore(ctx, e, false)
+	if first == nil {
+		return Blocker{}, err
 	}
 
+	if passesOn(first.Order(), e.Order()) && !r.HoldsKey(first) {
+		var holder *eventstore.EventStatus
+		holder, err = r.eventBefore(ctx, first, true)
+		first = cmp.Or(holder, first)
+	}
+	return Blocker{first.ID, first.TypeName(), operation.EventState(first)}, err
+}
+
+// eventBefore returns the first event that holds a pending event back, or nil. With onlyHolders, it
+// skips the events that do not hold their key.
+func (r *Reader) eventBefore(
+	ctx context.Context, e *eventstore.EventStatus, onlyHolders bool,
+) (*eventstore.EventStatus, error) {
 	// A standby does not know of outages. Without them, the blocker may be too early an event.
 	outages, _ := r.store.ListUnreachable(ctx, eventstore.ListUnreachableParams{})
 	earlier := holders{}
 	isBlocker := func(other *eventstore.EventStatus) bool {
 		isFailing := r.IsFailing(other) || isUnreachable(outages.Topics, other.Topic)
-		return earlier.add(other, isFailing).holdsBack(e)
+		return earlier.add(other, isFailing).holdsBack(e) && (!onlyHolders || r.HoldsKey(other))
 	}
 
 	// Pending events have no index on keys, so only a page of one event ends the scan early.
@@ -70,15 +96,15 @@ func (r *Reader) EventBlocker(ctx context.Context, e *eventstore.EventStatus) (b
 		for {
 			page, err := r.store.FindEvents(ctx, p)
 			if err != nil {
-				return b, err
+				return nil, err
 			}
 			for _, other := range page.Events {
 				isPending := other.State == eventstore.StatePending
 				if isPending && other.Seq >= e.Seq {
-					return b, nil
+					return nil, nil
 				}
 				if (other.Blocking || isPending && r.isOrdered(&other)) && isBlocker(&other) {
-					return Blocker{other.ID, other.TypeName(), operation.EventState(&other)}, nil
+					return &other, nil
 				}
 			}
 			if len(page.Events) < p.Limit {
@@ -87,14 +113,34 @@ func (r *Reader) EventBlocker(ctx context.Context, e *eventstore.EventStatus) (b
 			p.After, p.Limit = page.End(p.After), min(p.Limit*10, maxBlockers)
 		}
 	}
-	return b, nil
+	return nil, nil
 }
 
-// MessageBlocker returns the first message that a queued message waits for.
+// MessageBlocker returns the first message that a queued message waits for. If that has no tenant,
+// and only waits for another tenant's failure, the failed message is returned instead.
 func (r *Reader) MessageBlocker(ctx context.Context, d *inboxstore.DeadMessage) (Blocker, error) {
 	if !d.Waiting() || d.Error != "" || d.Key == "" {
 		return Blocker{}, nil
 	}
+	first, err := r.messageBefore(ctx, d, false)
+	if first == nil {
+		return Blocker{}, err
+	}
+
+	isQueued := first.Waiting() && first.Error == ""
+	if isQueued && passesOn(operation.MessageOrder(first), operation.MessageOrder(d)) {
+		var failed *inboxstore.DeadMessage
+		failed, err = r.messageBefore(ctx, first, true)
+		first = cmp.Or(failed, first)
+	}
+	return Blocker{first.ID, first.TypeName(), r.MessageState(first)}, err
+}
+
+// messageBefore returns the first message that holds a queued message back, or nil. With
+// onlyFailed, it skips the messages that are queued too.
+func (r *Reader) messageBefore(
+	ctx context.Context, d *inboxstore.DeadMessage, onlyFailed bool,
+) (*inboxstore.DeadMessage, error) {
 	p := inboxstore.ListDeadMessagesParams{Limit: maxBlockers, Filter: inboxstore.Filter{
 		Key: d.Key, Topic: d.Topic, Consumer: d.Consumer, State: inboxstore.StateAny,
 	}}
@@ -103,26 +149,46 @@ func (r *Reader) MessageBlocker(ctx context.Context, d *inboxstore.DeadMessage) 
 		page, err := operation.ListMessages(ctx, r.store, p)
 		for _, other := range page.Messages {
 			if p.After = other.Number; other.Number >= d.Number {
-				return Blocker{}, err
+				return nil, err
 			}
-			if other.Blocking && other.ID != d.ID &&
+			if other.Blocking && other.ID != d.ID && (!onlyFailed || other.Error != "") &&
 				operation.MessageOrder(&other).IsOrderedWith(operation.MessageOrder(d)) {
-				return Blocker{other.ID, other.TypeName(), r.MessageState(&other)}, err
+				return &other, err
 			}
 		}
 		if err != nil || len(page.Messages) < p.Limit {
-			return Blocker{}, err
+			return nil, err
 		}
 	}
 }
 
 // JobBlocker returns the job of the same key for which a job waits: a dead job that holds the key,
 // a running job, or else the first unfinished one. Only a runner marks a job as blocked, so a ready
-// job can have a blocker too.
+// job can have a blocker too. If the blocker has no tenant, and only waits for another tenant's
+// failure or delay, that tenant's job is returned instead.
 func (r *Reader) JobBlocker(ctx context.Context, j jobs.Status, now time.Time) (Blocker, error) {
 	if j.Key == "" || j.State != jobs.StateReady && j.State != jobs.StateBlocked {
 		return Blocker{}, nil
 	}
+	first, err := r.jobBefore(ctx, j, now, false)
+	if first == nil {
+		return Blocker{}, err
+	}
+
+	isWaiting := first.State == jobs.StateReady || first.State == jobs.StateBlocked
+	if isWaiting && passesOn(operation.JobOrder(*first), operation.JobOrder(j)) {
+		var holder *jobs.Status
+		holder, err = r.jobBefore(ctx, *first, now, true)
+		first = cmp.Or(holder, first)
+	}
+	return Blocker{first.ID, first.Type, operation.JobState(*first, now)}, err
+}
+
+// jobBefore returns the job that holds a waiting job back, or nil. With onlyHolders, it skips the
+// jobs that neither hold their key nor have failed.
+func (r *Reader) jobBefore(
+	ctx context.Context, j jobs.Status, now time.Time, onlyHolders bool,
+) (*jobs.Status, error) {
 	store := r.store
 	holds := JobHolds{Store: store}
 
@@ -135,21 +201,22 @@ func (r *Reader) JobBlocker(ctx context.Context, j jobs.Status, now time.Time) (
 				continue
 			}
 			isBlocker := other.Seq < j.Seq || other.State == jobs.StateRunning
-			if err == nil && isBlocker && other.State == jobs.StateDead {
+			mustHold := other.State == jobs.StateDead || onlyHolders && other.Error == ""
+			if err == nil && isBlocker && mustHold {
 				isBlocker, err = holds.HoldsKey(ctx, other, now)
 			}
 			switch {
 			case err != nil:
-				return Blocker{}, err
+				return nil, err
 			case isBlocker && other.ID != j.ID:
-				return Blocker{other.ID, other.Type, operation.JobState(other, now)}, nil
+				return &other, nil
 			}
 			if other.Seq >= j.Seq {
 				break
 			}
 		}
 	}
-	return Blocker{}, nil
+	return nil, nil
 }
 
 // JobHolds says which jobs hold their keys. It reads the holds of each queue at most once.
