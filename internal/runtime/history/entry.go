@@ -103,7 +103,7 @@ func (s *search) eventEntry(m *outbox.Message) *Entry {
 
 // addEvent records a row of the outbox. If an event has several rows, as after events replay, the
 // first that is read gives the event's state.
-func (s *search) addEvent(row eventstore.EventStatus) {
+func (s *search) addEvent(row eventstore.EventStatus) *Entry {
 	p := Progress{
 		State: operation.EventState(&row), Attempts: int(row.Attempts), NextAt: row.NextAt.UTC(),
 		Blocking: row.Blocking, Error: operation.MessageError(row.TypeName(), row.Error, s.Reveal),
@@ -125,6 +125,7 @@ func (s *search) addEvent(row eventstore.EventStatus) {
 	if !isCopy && row.State != eventstore.StateDelayed {
 		s.place(e, row)
 	}
+	return e
 }
 
 // place records the earliest position that an event has had in its key. On MySQL and SQLite, a row

@@ -113,6 +113,7 @@ type search struct {
 
 	keyFields  map[string]string  // the field of the key, by type
 	wasMissing map[outbox.ID]bool // the causes that have been looked up
+	isAdmitted map[outbox.ID]bool // the events of other tenants that hold the key
 	named      []*Entry           // the jobs that name the key in an argument
 
 	scannedUntil time.Time // when the last event that was examined for its cause was published
@@ -125,7 +126,7 @@ func (r Reader) newSearch() *search {
 	s := &search{
 		Reader: r, rows: map[rowID]*Entry{}, wasMissing: map[outbox.ID]bool{},
 		propagated: operation.PropagatedBy(r.Store), ownTypes: map[string]bool{},
-		tenants: operation.TenantsOf(r.Store),
+		tenants: operation.TenantsOf(r.Store), isAdmitted: map[outbox.ID]bool{},
 	}
 
 	if handlers, ok := declared.Handlers(r.Store); ok {

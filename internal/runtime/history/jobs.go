@@ -112,7 +112,7 @@ func (s *search) scanJobs(
 
 // examineJob is examineEvent for a job. A job that has failed holds its key during its retry too.
 func (s *search) examineJob(j jobs.Status, isHolder bool, held *chains[jobs.Status]) (isOwn bool) {
-	isForeign := s.isForeign(j.Type, j.Headers)
+	isForeign := s.isForeign(j.ID, j.Type, j.Headers)
 	if s.key == "" || j.Key != s.key {
 		return !isForeign
 	}

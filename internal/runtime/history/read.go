@@ -10,6 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -128,9 +129,11 @@ func (s *search) readEvents(ctx context.Context, f storage.Filter, since time.Ti
 		}
 	}
 
+	var holders []outbox.ID
 	for _, e := range held.starts() {
-		s.addEvent(e)
+		holders = append(holders, s.addEvent(e).ID)
 	}
+	s.admitEvents(ctx, holders)
 }
 
 // examineEvent reports whether an event is one of the search's tenant. It also records the event's
@@ -138,7 +141,7 @@ func (s *search) readEvents(ctx context.Context, f storage.Filter, since time.Ti
 func (s *search) examineEvent(
 	e *eventstore.EventStatus, held *chains[eventstore.EventStatus],
 ) (isOwn bool) {
-	isForeign := s.isForeign(e.TypeName(), e.Headers)
+	isForeign := s.isForeign(e.ID, e.TypeName(), e.Headers)
 	if s.key == "" || e.Key != s.key {
 		return !isForeign
 	}
@@ -161,7 +164,7 @@ func (s *search) examineEvent(
 func (s *search) examineMessage(
 	d *inboxstore.DeadMessage, held *chains[inboxstore.DeadMessage],
 ) (isOwn bool) {
-	isForeign := s.isForeign(d.TypeName(), d.Headers)
+	isForeign := s.isForeign(d.ID, d.TypeName(), d.Headers)
 	if s.key == "" || d.Key != s.key {
 		return !isForeign
 	}
@@ -224,7 +227,13 @@ func (s *search) readMessages(ctx context.Context, f storage.Filter) {
 		}
 	})
 
-	for _, d := range append(found, held.starts()...) {
+	var holders []outbox.ID
+	for _, d := range held.starts() {
+		found, holders = append(found, d), append(holders, d.ID)
+	}
+	s.admitEvents(ctx, holders)
+
+	for _, d := range found {
 		var retry operation.Retry
 		isWanted := selectsOwn(f) || f.IDs != nil // a scan for effects has too many messages
 		if isWanted && d.Waiting() && d.Error != "" {

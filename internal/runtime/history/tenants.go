@@ -1,9 +1,35 @@
 package history
 
-// isForeign reports whether a row belongs to another tenant than the search's.
-func (s *search) isForeign(typeName string, headers map[string]string) bool {
+import (
+	"context"
+	"slices"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// isForeign reports whether a row belongs to another tenant than the search's, and its event has
+// not been admitted.
+func (s *search) isForeign(id outbox.ID, typeName string, headers map[string]string) bool {
 	tenant := s.tenants.Of(typeName, headers)
-	return s.Tenant != "" && tenant != "" && tenant != s.Tenant
+	return s.Tenant != "" && tenant != "" && tenant != s.Tenant && !s.isAdmitted[id]
+}
+
+// admitEvents reads the other rows of some events of other tenants. The row that holds the key may
+// be only a consumer's message or copy, which does not have the state of the event itself.
+func (s *search) admitEvents(ctx context.Context, events []outbox.ID) {
+	var ids []outbox.ID
+	for _, event := range events {
+		for _, id := range append(s.idsOf(event), s.Identity.EnqueuedID(event)) {
+			if !s.isAdmitted[id] {
+				s.isAdmitted[id], ids = true, append(ids, id)
+			}
+		}
+	}
+
+	for some := range slices.Chunk(ids, maxEntries) {
+		s.readEvents(ctx, storage.Filter{IDs: some}, s.windowStart())
+	}
 }
 
 // chains finds the rows of other tenants that hold the searched key for all tenants. Such a row has

@@ -10,9 +10,10 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
-// In these tests, work without a tenant passes the north's failure on to the south.
+// A chain is work without a tenant that passes the north's failure on to the south.
 
 func TestMessageThatIsOnlyQueuedHasNoRetry(t *testing.T) {
 	eachScopedEngine(t, func(w *world) {
@@ -64,5 +65,20 @@ func TestJobNamesTheFailureAtTheStartOfItsChain(t *testing.T) {
 
 		w.want("blocker", w.blockers(south), []string{north})
 		w.command(history).has(north, link, south).lacks(west)
+	})
+}
+
+func TestHistoryGivesTheStateOfAnotherTenantsPublishedBlocker(t *testing.T) {
+	eachEngine(t, "personal", func(w *world) { // this fixture retains published events
+		w.useScope()
+		failing := messageFor("north")
+		failing.ID = uuid.MustParse(w.enqueueFor("north", sample.Placed))
+		handled := w.enqueueFor("north", sample.Placed)
+		w.drain(publishAll)
+		w.want("retained", w.count(eventstore.StatePublished), 2)
+		w.holdMessages(time.Hour, failing, messageFor(""))
+
+		p := w.command("history 42 --tenant south").lacks(handled)
+		w.want("state", p.all(`(\w+)\n +id +`+failing.ID.String()), "[published]")
 	})
 }

@@ -26,11 +26,15 @@ import (
 // eachScopedEngine is eachEngine for a service with a scope.
 func eachScopedEngine(t *testing.T, test func(*world)) {
 	eachEngine(t, "payments", func(w *world) {
-		w.Scope = outbox.Scope{Header: "tenant"}
-		parts.Of(w.Store).Scope = w.Scope
-		w.serve(parts.Of(w.Store))
+		w.useScope()
 		test(w)
 	})
+}
+
+func (w *world) useScope() {
+	w.Scope = outbox.Scope{Header: "tenant"}
+	parts.Of(w.Store).Scope = w.Scope
+	w.serve(parts.Of(w.Store))
 }
 
 // enqueueFor enqueues an event with the key 42, which is also the value of a public field.
