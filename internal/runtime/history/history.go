@@ -68,6 +68,8 @@ type Story struct {
 	Notes    []string // a sentence for each other reason why something may be missing
 	// TimedOut reports that a read did not end, so lifting the bounds may only prolong the wait.
 	TimedOut bool
+	// OthersHaveKey reports that the search has seen work of other tenants with the key.
+	OthersHaveKey bool
 
 	isDenied bool // the role may not read some table
 }

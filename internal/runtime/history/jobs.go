@@ -116,6 +116,7 @@ func (s *search) examineJob(j jobs.Status, isHolder bool, held *chains[jobs.Stat
 	if s.key == "" || j.Key != s.key {
 		return !isForeign
 	}
+	s.OthersHaveKey = s.OthersHaveKey || isForeign
 
 	own := lane{topic: j.Queue}
 	if j.KeyTenant == "" && j.State.Unfinished() {

@@ -145,6 +145,7 @@ func (s *search) examineEvent(
 	if s.key == "" || e.Key != s.key {
 		return !isForeign
 	}
+	s.OthersHaveKey = s.OthersHaveKey || isForeign
 
 	own, anyTopic := lane{topic: e.Topic}, lane{}
 	if e.KeyTenant == "" && e.State == eventstore.StatePending {
@@ -168,6 +169,7 @@ func (s *search) examineMessage(
 	if s.key == "" || d.Key != s.key {
 		return !isForeign
 	}
+	s.OthersHaveKey = s.OthersHaveKey || isForeign
 
 	own := lane{d.Consumer, d.Topic}
 	if d.KeyTenant == "" && d.Blocking {

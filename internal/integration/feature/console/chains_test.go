@@ -82,3 +82,18 @@ func TestHistoryGivesTheStateOfAnotherTenantsPublishedBlocker(t *testing.T) {
 		w.want("state", p.all(`(\w+)\n +id +`+failing.ID.String()), "[published]")
 	})
 }
+
+func TestHistorySaysThatOnlyOtherTenantsHaveTheKey(t *testing.T) {
+	eachScopedEngine(t, func(w *world) {
+		w.enqueueFor("north", sample.Invoiced)
+		w.captureFor("north")
+
+		for _, key := range []string{"42", uuid.Max.String()} {
+			w.command("history --tenant nobody "+key).lacks("Nothing has this key").
+				has(`The tenant "nobody" has nothing with this key`, "leave out --tenant")
+			w.command("history --json --tenant nobody " + key).has("Other tenants have the key")
+			w.get("key?tenant=nobody&key=" + key).has("Only other tenants have this key")
+		}
+		w.command("history 43 --tenant nobody").has("Nothing has this key").lacks("Other tenants")
+	})
+}
