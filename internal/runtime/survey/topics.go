@@ -174,7 +174,11 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 		if t.wasAnswered {
 			reason = "keys held by a refused event: "
 		}
-		add(fmt.Sprint(reason, t.Refused), "events retry-now"+topic, "pending", false)
+		reason += fmt.Sprint(t.Refused)
+		if t.Refused > 1 {
+			reason += "; only one is described here, but the command retries them all"
+		}
+		add(reason, "events retry-now"+topic, "pending", false)
 		all[0].Error, all[0].Blocker = t.Refusal, t.refusedKey.event
 		all[0].Key, all[0].Tenant = t.refusedKey.key, t.refusedKey.tenant
 		all[0].Page += onlyBlocking
@@ -222,11 +226,16 @@ func (t Topic) blockedProblems() []Problem {
 	if b.count == 0 {
 		return nil
 	}
+
+	reason := fmt.Sprintf("keys that a consumer blocks: %d; fix the handler and replay any "+
+		"parked message, or park the event to release its key", b.count)
+	if b.count > 1 {
+		reason += "; only the first is described here"
+	}
 	return []Problem{{
-		Reason: fmt.Sprintf("keys that a consumer blocks: %d; fix the handler and replay any "+
-			"parked message, or park the event to release its key", b.count),
-		Command: "events park " + b.event.String(), Key: b.key, Tenant: b.tenant, Blocker: b.event,
-		Page: "pending?topic=" + url.QueryEscape(t.Name) + onlyBlocking,
+		Reason: reason, Key: b.key, Tenant: b.tenant, Blocker: b.event,
+		Command: "events park " + b.event.String(),
+		Page:    "pending?topic=" + url.QueryEscape(t.Name) + onlyBlocking,
 	}}
 }
 

@@ -25,3 +25,17 @@ func TestUnpublishedTopicAsksForARelayOnlyIfNoneHasStarted(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusalSaysThatItDescribesOneOfSeveralKeys(t *testing.T) {
+	for refused, want := range map[int]string{
+		1: "keys held by an undelivered event: 1",
+		8: "keys held by an undelivered event: 8; only one is described here, but the command " +
+			"retries them all",
+	} {
+		var topic Topic
+		topic.Pending, topic.Refused = refused, refused
+		if got := topic.problems(true)[0].Reason; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
