@@ -47,7 +47,8 @@ type Reader struct {
 	Since time.Duration // defaults to DefaultSince or, with All, to no limit
 	All   bool          // lifts the bounds
 	// Tenant, unless it is empty, leaves out the work of other tenants. Their work is still found
-	// if it holds a key for all tenants, because the tenant's work may be waiting for it.
+	// if it holds a key for all tenants, directly or through work without a tenant that waits
+	// behind it, because the tenant's work may be waiting for it.
 	Tenant string
 
 	Reveal bool // shows the errors that may quote personal data
@@ -67,6 +68,8 @@ type Story struct {
 	Notes    []string // a sentence for each other reason why something may be missing
 	// TimedOut reports that a read did not end, so lifting the bounds may only prolong the wait.
 	TimedOut bool
+	// OthersHaveKey reports that the search has seen work of other tenants with the key.
+	OthersHaveKey bool
 
 	isDenied bool // the role may not read some table
 }
@@ -112,6 +115,7 @@ type search struct {
 
 	keyFields  map[string]string  // the field of the key, by type
 	wasMissing map[outbox.ID]bool // the causes that have been looked up
+	isAdmitted map[outbox.ID]bool // the events of other tenants that hold the key
 	named      []*Entry           // the jobs that name the key in an argument
 
 	scannedUntil time.Time // when the last event that was examined for its cause was published
@@ -124,7 +128,7 @@ func (r Reader) newSearch() *search {
 	s := &search{
 		Reader: r, rows: map[rowID]*Entry{}, wasMissing: map[outbox.ID]bool{},
 		propagated: operation.PropagatedBy(r.Store), ownTypes: map[string]bool{},
-		tenants: operation.TenantsOf(r.Store),
+		tenants: operation.TenantsOf(r.Store), isAdmitted: map[outbox.ID]bool{},
 	}
 
 	if handlers, ok := declared.Handlers(r.Store); ok {
@@ -169,12 +173,6 @@ func (r Reader) OfKey(ctx context.Context, key string) (*Story, error) {
 	s.addProblems(ctx)
 	s.Entries, s.ByArgument = s.Entries[:own], s.Entries[own:]
 	return s.finish()
-}
-
-// isForeign reports whether a row belongs to another tenant than the search's, and cannot delay it.
-func (s *search) isForeign(typeName string, headers map[string]string, holdsForAll bool) bool {
-	tenant := s.tenants.Of(typeName, headers)
-	return s.Tenant != "" && tenant != "" && tenant != s.Tenant && !holdsForAll
 }
 
 // takeByHeader gives an empty story the rows of the first propagated header that equals the key. It
