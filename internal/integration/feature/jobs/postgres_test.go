@@ -189,7 +189,7 @@ func (w *world) checkPages(tx pgx.Tx) {
 	check(s.Candidates(ctx, c))
 	check(s.Claim(ctx, c))
 	check(s.Start(ctx, c, []int64{600}))
-	check(s.Heads(ctx, "q", []string{"k1", "other"}))
+	check(s.Heads(ctx, "q", []jobstore.Ref{{Key: "k1"}, {Key: "other"}}))
 	check(s.Seeker().Keys(ctx, "q", "k0", 16))
 	check(s.Seeker().Startable(ctx, c, []int64{6, 9}))
 	check(s.Seeker().LastReady(ctx, "q", "k0"))
