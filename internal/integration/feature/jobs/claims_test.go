@@ -142,7 +142,7 @@ func TestMySQLClaimsReadLittleOfABacklog(t *testing.T) {
 		c := jobstore.Claim{Queue: "q", Priority: 3, Types: []string{"t@1"}, Limit: 8}
 		check(s.Candidates(ctx, c))
 		check(s.Heads(ctx, "q", []jobstore.Ref{{Key: "k1"}}))
-		check(s.Heads(ctx, "q", []string{"k1", "k2", "other"}))
+		check(s.Heads(ctx, "q", []jobstore.Ref{{Key: "k1"}, {Key: "k2"}, {Key: "other"}}))
 		check(s.Editor().Next(ctx, jobstore.KeyScan{Queue: "q", Key: "k1", After: 900}))
 		check(s.Seeker().Keys(ctx, "q", "k1", 16))
 		check(s.Seeker().Startable(ctx, c, []int64{2000, 2001}))
