@@ -41,6 +41,9 @@ func (w *world) overtakeEach(own []way, r rivals, ofRivals []way, take func() []
 					mixesQueues: true,
 				},
 			}
+			for _, c := range contests { // an unwatched pool orders its writers only within a topic
+				c.sharesTopic = w.driver == "mysql"
+			}
 
 			w.runContests(transactions[kind], r, contests)
 			for _, c := range contests {
@@ -57,6 +60,7 @@ type contest struct {
 	position      int // of the key in both calls
 	holder, rival way
 	mixesQueues   bool // the other entries of each call have types and queues of their own
+	sharesTopic   bool
 
 	held    enqueued
 	commits []enqueued // in their order
@@ -91,7 +95,7 @@ func (w *world) runContests(transact func(handler) error, r rivals, contests []*
 }
 
 // enqueue adds entries with different keys and topics. The two sides share only the contested key,
-// and not its topic or type.
+// and not its type. They share its topic only on request.
 func (c *contest) enqueue(t tx, y way, side string) (enqueued, error) {
 	entries := make([]entry, keysOfACall)
 	for n := range entries {
@@ -102,6 +106,9 @@ func (c *contest) enqueue(t tx, y way, side string) (enqueued, error) {
 		}
 	}
 	entries[c.position].key = c.key
+	if c.sharesTopic {
+		entries[c.position].topic = "charges" // as for the generated events
+	}
 
 	by := fmt.Sprintf("the %s's %s with the key at index %d", side, y.name, c.position)
 	ids, err := y.enqueue(t, entries)

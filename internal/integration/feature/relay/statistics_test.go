@@ -181,6 +181,8 @@ func (w *world) arguments() map[string]any {
 		"Hold": some, "Holds": dead, "Head": int64(59_000), "Failures": int32(1),
 		"Holder": "witness", "MessageState": int32(0), "Number": int64(1), "HandledAt": time.Now(),
 		"ListResolvedHeads": "witness", "ReadHorizon": "witness", "HurryHolds": []int64{1},
+		"DeleteBackoffs": []int64{1}, "HurryBackoffs": []int64{1},
+		"HurryHoldsOfBackoffs": []int64{1}, "KeyTenant": "north", "Passed": "\nthings south\n",
 		"DeleteHeldMessages": []int64{1}, "ParkHeldMessages": []int64{1},
 		"EndDelay": int64(1), "EndHoldingDelay": int64(1), "LockStoredMessage": int64(1),
 		"AddWaitingMessage.Attempts": int32(1), "FailWaitingMessage.Attempts": int32(1),

@@ -29,5 +29,5 @@ func TestTheDocumentedRightsOfConsumersSuffice(t *testing.T) {
 	t.Parallel()
 	storesuite.TestDeadInbox(t, openWithRights("inbox_attempt, inbox_dead")) // before an upgrade
 	storesuite.TestWaitingInbox(t,
-		openWithRights("inbox_attempt, inbox_dead, inbox_hold, inbox_horizon"))
+		openWithRights("inbox_attempt, inbox_dead, inbox_hold, inbox_backoff, inbox_horizon"))
 }
