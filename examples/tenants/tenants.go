@@ -57,7 +57,7 @@ func (billing) InvoiceCreate(
 		return response, fmt.Errorf("insert the invoice: %w", err)
 	}
 
-	_, err = tx.EnqueueInvoiceIssuedV1(ctx, events.InvoiceIssuedV1{Number: r.Number})
+	_, err = tx.EnqueueInvoiceIssuedV1(ctx, events.InvoiceIssuedV1(r))
 	return response, err
 }
 
@@ -71,7 +71,7 @@ func (billing) HandleInvoiceIssuedV1(
 		return fmt.Errorf("book the invoice: %w", err)
 	}
 
-	reminder := events.InvoiceRemindV1{Number: e.Number}
+	reminder := events.InvoiceRemindV1(e)
 	_, err = tx.EnqueueInvoiceRemindV1(ctx, reminder, jobs.After(remindAfter))
 	return err
 }

@@ -30,7 +30,8 @@ const (
 // purchase is the event of plans with a neighbour. A label such as "a1" names a piece of work, and
 // its first letter is the key.
 type purchase struct {
-	markers
+	//lint:ignore U1000 it lets the store enqueue the event
+	sqliteEvent
 	declared outbox.EventType
 	Shop     string    `json:"shop"`
 	Customer uuid.UUID `json:"customer_id"`
