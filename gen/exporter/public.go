@@ -65,6 +65,8 @@ func settings(c *catalogue.Catalogue, text *catalogue.Text) (all ordered) {
 		switch key := p.Key.Text; {
 		case key == "outboxgen", key == "service", key == "json", key == "topics", key == "schemas":
 			all = append(all, member{key, jsonOf(p.Value)})
+		case c.Scope != "" && (key == "propagate" || key == "scope"): // they say whose a key is
+			all = append(all, member{key, jsonOf(p.Value)})
 		case key == "defaults" && p.Value.Get("topic") != nil:
 			all = append(all, member{key, object{"topic": p.Value.Get("topic").Value.Text}})
 		}

@@ -102,7 +102,7 @@ func compilable(t *testing.T, cases ...string) string {
 			switch filepath.Base(filepath.Dir(events)) {
 			case "sqlite":
 				queries = sqliteQueries
-			case "work":
+			case "work", "tenants":
 				queries = workQueries
 			case "privacy":
 				queries = subjectQueries
