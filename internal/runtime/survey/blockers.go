@@ -148,7 +148,8 @@ func (r *Reader) messageBefore(
 	for {
 		page, err := operation.ListMessages(ctx, r.store, p)
 		for _, other := range page.Messages {
-			if p.After = other.Number; other.Number >= d.Number {
+			p.After = other.Number
+			if other.Number >= d.Number {
 				return nil, err
 			}
 			if other.Blocking && other.ID != d.ID && (!onlyFailed || other.Error != "") &&

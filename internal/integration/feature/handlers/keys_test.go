@@ -11,7 +11,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
 
@@ -276,9 +275,16 @@ func waitsForAKey(w *world) {
 	w.want("after the server's timeout", w.outcomeOf(consumer.Handle(w.Context(), m)), retried)
 
 	first = "DO 0"
-	ctx, cancel := context.WithTimeout(w.Context(), time.Second)
-	defer cancel()
-	w.want("after the handler's timeout", w.outcomeOf(consumer.Handle(ctx, m)), retried)
+	ctx := &endable{
+		Context: context.Background(), reason: context.DeadlineExceeded, done: make(chan struct{}),
+	}
+	result := make(chan outcome, 1)
+	go func() { result <- w.outcomeOf(consumer.Handle(ctx, m)) }()
+	const waiting = "information_schema.processlist WHERE db = DATABASE() " +
+		"AND id <> CONNECTION_ID() AND info LIKE '%outbox_key%'"
+	eventually.Equal(w.T, "statements that wait", func() int { return w.count(waiting) }, 1)
+	ctx.end()
+	w.want("after the handler's timeout", <-result, retried)
 
 	must(w.T, locker.Rollback())
 	eventually.Equal(w.T, "outcome",
