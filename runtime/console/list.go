@@ -83,7 +83,7 @@ func (r *request) list(l *list) error {
 	if r.Write {
 		v.Scope = maps.Clone(r.form)
 		v.Scope.Del("tick")
-		v.Actions = l.actionsFor(f.State)
+		v.Actions = l.actionsFor(f.State, true)
 		t.Ticks = len(v.Actions) > 0
 	}
 

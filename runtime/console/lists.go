@@ -67,7 +67,8 @@ var lists = []*list{
 			{"jobs run-now", "Run now",
 				"Jobs skip their backoff. Delayed ones run only if ticked or selected by state.",
 				false},
-			{"jobs cancel", "Cancel", "Running jobs are told to stop. Others do not start.", true},
+			{"jobs cancel", "Cancel", "Running jobs are told to stop. Others do not start, " +
+				"and dead ones release their keys.", true},
 			{"jobs discard", "Discard", "Dead jobs are deleted and will never run.", true},
 		},
 	},
@@ -79,14 +80,18 @@ func (l *list) Has(filter string) bool {
 	return slices.Contains(strings.Fields(common+l.filters), filter)
 }
 
-// actionsFor returns the actions that apply to rows in a state, or all of them for "".
-func (l *list) actionsFor(state jobs.State) []action {
+// actionsFor returns the actions that apply to rows in a state, or all of them for "". Dead jobs
+// can be cancelled only if they hold their keys.
+func (l *list) actionsFor(state jobs.State, mayHoldKey bool) []action {
 	if state == operation.StateRetrying || state == operation.StateDelayed {
 		state = jobs.StateReady
 	}
 	return slices.DeleteFunc(slices.Clone(l.Actions), func(a action) bool {
 		if a.Command == "jobs run-now" {
 			return state != "" && state != jobs.StateReady
+		}
+		if a.Command == "jobs cancel" && state == jobs.StateDead {
+			return !mayHoldKey
 		}
 		return state == jobs.StateDone ||
 			state != "" && state.Unfinished() != (a.Command == "jobs cancel")

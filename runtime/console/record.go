@@ -265,13 +265,14 @@ func (r *request) readJobs(
 			ID: j.ID, Seq: j.Seq, Type: j.Type, Group: j.Queue, Cause: j.Cause, key: j.Key,
 			State: operation.JobState(j, now), unfinished: j.State.Unfinished(),
 			Error: j.Error, Attempts: j.Attempts, At: j.CreatedAt, Created: j.CreatedAt,
-			Actions: l.actionsFor(j.State), Documents: r.jobDocuments(j),
-			Facts: []fact{{"Progress", r.private(j.Cursor)}}, job: &j,
+			Documents: r.jobDocuments(j),
+			Facts:     []fact{{"Progress", r.private(j.Cursor)}}, job: &j,
 			Headers: r.headersOf(j.Headers, false), Tenant: r.tenants.Of(j.Type, j.Headers),
 		}
 		if v.Blocking, err = holds.HoldsKey(ctx, j, now); err != nil {
 			return nil, err
 		}
+		v.Actions = l.actionsFor(j.State, v.Blocking)
 
 		switch j.State {
 		case jobs.StateReady:

@@ -25,18 +25,22 @@ type Target struct {
 // ByID selects the job with an id.
 func ByID(id outbox.ID) Target { return Target{id: id} }
 
-// ByUnique selects every unfinished job that has the name and unique fields of args. Other fields
-// are ignored. For a job that is unique within a period, At or After selects a window other than
-// the current one. If the catalogue has a scope, it selects only the jobs of the tenant that the
-// context or [WithHeader] names.
+// ByUnique selects every job that has the name and unique fields of args, if it is unfinished or
+// holds its key. Other fields are ignored. For a job that is unique within a period, At or After
+// selects a window other than the current one. If the catalogue has a scope, it selects only the
+// jobs of the tenant that the context or [WithHeader] names.
 func ByUnique(args Args, opts ...Option) Target { return Target{args: args, opts: opts} }
 
-// Matched counts the unfinished jobs that a Target selected.
+// Matched counts the jobs that a Target selected. Waiting includes a dead job that held its key
+// until CancelTx, because it too may have had attempts, and will have no more.
 type Matched struct{ Waiting, Running int }
 
 // CancelTx cancels a job if tx commits. A waiting job becomes dead. A running job is told to stop,
 // but may still succeed. Its OnDead hook does not run, because the caller can compensate in tx.
 // A request that the job was to finish gets status 410 once the job is dead.
+//
+// A dead job is cancelled only if it holds its key, which then continues. A job that its death
+// handler has compensated for holds nothing, so it is not matched.
 //
 // The job stays locked until tx ends. In a handler, pass tx.Tx. Above READ COMMITTED, the search
 // uses a second connection, even if the pool is full. Repeat the transaction after an error whose
@@ -49,7 +53,8 @@ func CancelTx(ctx context.Context, store Store, tx any, target Target) (_ Matche
 		return Matched{}, err
 	}
 	defer opened.Doorbell.RingAll()
-	return c.change(ctx, target, func(r *record) error { return r.cancel(ctx, c.Editor(), true) })
+	return c.change(ctx, target, c.holdCancellable,
+		func(r *record) error { return r.cancel(ctx, c.Editor(), true) })
 }
 
 // RescheduleTx makes a waiting job due at the time given by At or After, if tx commits. The job
@@ -68,7 +73,7 @@ func RescheduleTx(
 		return Matched{}, err
 	}
 	defer opened.Doorbell.RingAll()
-	return c.change(ctx, target, func(r *record) error {
+	return c.change(ctx, target, c.holdLive, func(r *record) error {
 		if !r.waiting() {
 			return nil
 		}
@@ -126,8 +131,8 @@ func ReplaceTx(
 	return c.enqueue(ctx, d)
 }
 
-// holdReplaced locks the live jobs that t selects, and gives their headers and its unique value to
-// their replacement d. The given headers are those of the options, which d keeps.
+// holdReplaced locks the cancellable jobs that t selects, and gives their headers and its unique
+// value to their replacement d. The given headers are those of the options, which d keeps.
 func (c caller) holdReplaced(
 	ctx context.Context, t Target, d *draft, given map[string]string,
 ) (s selection, held []*record, err error) {
@@ -148,16 +153,23 @@ func (c caller) holdReplaced(
 		s.replaced = s.value == d.job.Unique
 	}
 
-	if held, err = c.holdOthers(ctx, s); err != nil {
+	selected, err := c.holdOthers(ctx, s)
+	if err != nil {
 		return s, nil, err
 	}
-	var values map[string]string
-	for _, r := range slices.Backward(held) { // the oldest job decides
-		if s.id != uuid.Nil || !r.hasEnded() {
-			values = r.meta.Values
-		}
+	if held, err = c.cancellable(ctx, selected); err != nil {
+		return s, nil, err
 	}
-	return s, slices.DeleteFunc(held, (*record).hasEnded), inherit(values)
+
+	sources := held
+	if s.id != uuid.Nil { // even a job that has ended passes on its headers
+		sources = selected
+	}
+	var values map[string]string
+	if len(sources) > 0 { // the oldest job decides
+		values = sources[0].meta.Values
+	}
+	return s, held, inherit(values)
 }
 
 // inherit gives the draft the headers of a job that it replaces, except for the given ones.
@@ -187,7 +199,7 @@ func (c caller) withdraw(ctx context.Context, t Target, d *draft, given map[stri
 	}
 	if d.job.Unique != uuid.Nil && !s.replaced {
 		// The enqueue meets only the twin that holds the value.
-		twins, err := c.holdLive(ctx,
+		twins, err := c.holdCancellable(ctx,
 			selection{value: d.job.Unique, replaced: true, released: true})
 		if err != nil {
 			return err
@@ -205,13 +217,16 @@ func (c caller) withdraw(ctx context.Context, t Target, d *draft, given map[stri
 var errReplacesRequest = errors.New(
 	"the job to replace finishes a request, which no other job can answer; use RescheduleTx")
 
-// change locks the target's unfinished jobs, and calls f with each.
-func (c caller) change(ctx context.Context, t Target, f func(*record) error) (Matched, error) {
+// change calls f with each of the target's jobs that hold locks and returns.
+func (c caller) change(
+	ctx context.Context, t Target,
+	hold func(context.Context, selection) ([]*record, error), f func(*record) error,
+) (Matched, error) {
 	s, err := c.resolve(ctx, t)
 	if err != nil {
 		return Matched{}, err
 	}
-	held, err := c.holdLive(ctx, s)
+	held, err := hold(ctx, s)
 	if err != nil {
 		return Matched{}, err
 	}
@@ -226,10 +241,10 @@ func (c caller) apply(
 	ctx context.Context, held []*record, f func(*record) error,
 ) (m Matched, err error) {
 	for _, r := range held {
-		if r.waiting() {
-			m.Waiting++
-		} else {
+		if r.State == jobstore.Running {
 			m.Running++
+		} else {
+			m.Waiting++
 		}
 		if _, err = guardValue(ctx, c.Editor(), r.Unique); err == nil {
 			err = f(r)
@@ -241,9 +256,11 @@ func (c caller) apply(
 	return m, nil
 }
 
-// cancel flags a locked job, and ends it unless it is running.
+// cancel flags a locked job, and ends it unless it is running. A dead job that holds its key ends
+// for a second time, so that a runner releases the key's next job as it does after any other end.
 func (r *record) cancel(ctx context.Context, e jobstore.Editor, withdrawn bool) error {
-	if r.Cancel, r.meta.Withdrawn = true, withdrawn; !r.waiting() {
+	r.Cancel, r.meta.Withdrawn = true, withdrawn
+	if r.State == jobstore.Running {
 		return r.save(ctx, e)
 	}
 	if r.standby() {

@@ -37,9 +37,10 @@ type choice struct {
 	hasKeyless bool // some of the queue's types of job have no key
 }
 
-// choose returns the earliest candidates that may start, and blocks those that must wait for their
-// key. Blocking a long backlog takes many claims, so each of them also looks beyond the backlog.
-func (c *choice) choose(ctx context.Context) (seqs []int64, blocked bool, err error) {
+// choose returns the earliest candidates that may start, and those that it has blocked because they
+// must wait for their key. Blocking a long backlog takes many claims, so each of them also looks
+// beyond the backlog.
+func (c *choice) choose(ctx context.Context) (seqs []int64, blocked []jobstore.Ref, err error) {
 	c.seen = map[int64]bool{}
 	key, err := c.readOn(ctx, &c.after)
 	if key == "" {
@@ -48,7 +49,7 @@ func (c *choice) choose(ctx context.Context) (seqs []int64, blocked bool, err er
 		err = c.readBeyond(ctx, key)
 	}
 	if err != nil {
-		return nil, false, err
+		return nil, nil, err
 	}
 	c.blockSuccessors()
 	var waiting []jobstore.Ref
@@ -63,10 +64,13 @@ func (c *choice) choose(ctx context.Context) (seqs []int64, blocked bool, err er
 	}
 	// An earlier job that was replayed or committed late may itself be blocked by one of these.
 	if waiting, err = releaseHeads(ctx, c.s, c.claim.Queue, waiting); err != nil {
-		return nil, false, err
+		return nil, nil, err
 	}
 	moved, err := move(ctx, c.s, waiting, jobstore.Move{From: jobstore.Ready, To: jobstore.Blocked})
-	return seqs, len(moved) > 0, err
+	if len(moved) == 0 {
+		return seqs, nil, err
+	}
+	return seqs, waiting, err
 }
 
 // blockSuccessors marks the candidates that follow another candidate in their key. Two of them can

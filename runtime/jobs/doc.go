@@ -111,10 +111,15 @@ package jobs
 // # Held keys
 //
 // Before a runner stores the death of a job that has a key, it writes a row to job_hold. The row
-// blocks the key's later jobs only while its job is dead with the same fence, so every way of
-// replaying, erasing or deleting the job ends the hold at once. releaseKeys then makes the key's
-// next job ready and deletes the row. Commands call it, and runners call it every minute. Runners
-// of release 0.8 ignore the table, and so let a key continue.
+// blocks the key's later jobs only while its job is dead with the same fence and is not cancelled,
+// so every way of replaying, cancelling, erasing or deleting the job ends the hold at once.
+// releaseKeys then makes the key's next job ready and deletes the row. Commands call it, and
+// runners call it every few seconds. Runners of release 0.8 ignore the table, and so let a key
+// continue.
+//
+// A dead job that holds its key yields to a twin that is the key's next job, or that starts under
+// another key: the claim cancels it. If other jobs stand between the two, a replay runs the dead
+// job in its place, and turns the twin into a standby.
 //
 // # Unique jobs
 //
@@ -147,8 +152,9 @@ package jobs
 // A pending job releases its value when it starts, and a keyed job when a later twin is admitted.
 // The same transaction records the job in job_tracked, so ByUnique finds each unfinished job as a
 // standby, a holder or a tracked job. A runner also records there when a job first snoozes or
-// fails. Other jobs never touch the table. Readers check each record against its job, so upkeep can
-// delete the records of ended jobs later, and older runners can ignore the table.
+// fails, and keeps a unique job there while it is dead and holds its key. Other jobs never touch
+// the table. Readers check each record against its job, so upkeep can delete the records of ended
+// jobs later, and older runners can ignore the table.
 //
 // A record also holds a note about the job's last attempt: the end of its backoff, whether a crash
 // is excused, or the Outcome for a death handler. Without the table, a retried hook gets Unknown.

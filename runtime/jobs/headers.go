@@ -40,6 +40,7 @@ type headers struct {
 
 	Due       time.Time `json:"due,omitzero"`       // of a job cancelled before it started
 	Withdrawn bool      `json:"withdrawn,omitzero"` // cancelled by CancelTx or ReplaceTx
+	Twin      outbox.ID `json:"twin,omitzero"`      // the job that took over after its death
 	jobrows.Rescheduling
 }
 

@@ -1,22 +1,33 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"log/slog"
+	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 )
 
-// holdCheckInterval is how often a runner looks for keys that should have been released. They exist
-// only if a command was interrupted, or belongs to a release that does not know holds.
-const holdCheckInterval = time.Minute
+// A runner looks for keys that should have been released. They exist if a command was interrupted,
+// found the key's next job locked, or belongs to a release that does not know holds. The search
+// reads every hold, so it is repeated less often if it is slow.
+const minHoldCheckInterval, maxHoldCheckInterval = 5 * time.Second, time.Minute
 
 // addHold must precede the move that stores a death, because a claim could otherwise start the
 // key's next job in between. The hold has no effect unless that move succeeds.
 func (a *Attempt) addHold(ctx context.Context, s jobstore.Statements) error {
 	if !a.holdsKeyIfDead() {
 		return nil
+	}
+	if a.route.Type.Unique != "" { // ByUnique and its twins must find it without the value
+		if err := a.k.r.tracker.track(ctx, s, []int64{a.job.Seq}, false); err != nil {
+			return err
+		}
 	}
 	return s.AddHold(ctx, jobstore.Hold{Ref: a.job.Ref, Queue: a.q.Name})
 }
@@ -47,8 +58,33 @@ func (a *Attempt) holdsKeyIfDead() bool {
 	return undecodable != nil
 }
 
-// releaseKeys continues the keys whose dead jobs have been replayed, erased or deleted. It returns
-// how many holds it has deleted.
+// mayHoldKey reports whether the job holds its key if it has a hold.
+func (r *record) mayHoldKey() bool {
+	return r.Key != "" && cmp.Or(r.Outcome, r.State) == jobstore.Dead && !r.Cancel
+}
+
+// holdsKey reports whether the job is dead, and keeps the later jobs of its key waiting. A role
+// that may not read the holds treats the job as ended.
+func (r *record) holdsKey(ctx context.Context, s jobstore.Statements) (bool, error) {
+	if !r.mayHoldKey() {
+		return false, nil
+	}
+	found, err := s.HasHold(ctx, r.Ref)
+	isRefusedHarmlessly := handlertx.IsDenied(err) && !deniedAndAborted(err)
+	if isRefusedHarmlessly || errors.Is(err, jobstore.ErrHoldsDenied) {
+		warnOfDeniedHolds()
+		return false, nil
+	}
+	return found, err
+}
+
+var warnOfDeniedHolds = sync.OnceFunc(func() {
+	slog.Warn("jobs: a dead job that holds its key cannot be cancelled or replaced; " +
+		"grant SELECT on job_hold")
+})
+
+// releaseKeys continues the keys whose dead jobs have been replayed, cancelled, erased or deleted.
+// It returns how many holds it has deleted.
 func releaseKeys(ctx context.Context, db jobstore.DB, idle time.Duration) (total int, _ error) {
 	for {
 		ended, err := db.EndedHolds(ctx, batchSize)
@@ -70,7 +106,7 @@ func releaseKeys(ctx context.Context, db jobstore.DB, idle time.Duration) (total
 		}
 
 		total += released
-		if released < batchSize {
+		if len(ended) < batchSize || released == 0 {
 			return total, nil
 		}
 	}
@@ -118,12 +154,18 @@ func deleteHolds(
 
 // checkHolds calls releaseKeys if that is due, and wakes the queues if any key continues.
 func (r *Runner) checkHolds(ctx context.Context) error {
-	if time.Now().Before(r.nextHoldCheck) {
+	began := time.Now()
+	if began.Before(r.nextHoldCheck) {
 		return nil
 	}
-	r.nextHoldCheck = time.Now().Add(holdCheckInterval)
 
 	n, err := releaseKeys(ctx, r.db, r.config.Lease/3)
+	pause := minHoldCheckInterval
+	if n == 0 {
+		pause = min(max(pause, 100*time.Since(began)), maxHoldCheckInterval)
+	}
+	r.nextHoldCheck = time.Now().Add(pause)
+
 	if n > 0 {
 		for _, q := range r.queues {
 			waits.Signal(q.wake)

@@ -25,8 +25,9 @@ type Operator struct{ store *parts.Store }
 // OperatorOf returns the Operator of a store.
 func OperatorOf(store Store) Operator { return Operator{open(store)} }
 
-// Cancel cancels unfinished jobs, and returns how many. Waiting jobs become dead at once. A running
-// job's context ends at the next renewal; the job is done if it succeeds first, and dead otherwise.
+// Cancel cancels unfinished jobs, and dead jobs that hold their keys. It returns how many. Waiting
+// jobs become dead at once. A running job's context ends at the next renewal; the job is done if it
+// succeeds first, and dead otherwise.
 func (o Operator) Cancel(ctx context.Context, ids ...outbox.ID) (int, error) {
 	db := o.store.Jobs
 	found, err := db.Get(ctx, ids, false)
@@ -36,8 +37,9 @@ func (o Operator) Cancel(ctx context.Context, ids ...outbox.ID) (int, error) {
 	// A key's first job comes last, or its successors would start before they are cancelled.
 	slices.SortFunc(found, func(a, b jobstore.Job) int { return cmp.Compare(b.Seq, a.Seq) })
 	n, err := edit(ctx, db, found, func(s jobstore.Statements, r *record) (bool, error) {
-		if !r.State.Unfinished() {
-			return false, nil
+		holds, err := r.holdsKey(ctx, s)
+		if err != nil || !holds && !r.State.Unfinished() {
+			return false, err
 		}
 		return true, r.cancel(ctx, s.Editor(), r.meta.Withdrawn)
 	})

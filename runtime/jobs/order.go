@@ -45,16 +45,25 @@ func (q *queue) claimInOrder(
 				return 0, nil
 			}
 			chosen.s, chosen.claim = s, c
-			seqs, blocked, err = chosen.choose(ctx)
+			var waiting []jobstore.Ref
+			seqs, waiting, err = chosen.choose(ctx)
+			blocked = len(waiting) > 0
+			if err == nil && q.unique {
+				err = yieldToNextTwins(ctx, s, q.Name, waiting)
+			}
 			if err != nil || len(seqs) == 0 {
 				return 0, err
 			}
+
 			started, err := s.Start(ctx, c, seqs)
 			if err != nil {
 				return 0, err
 			}
 			claimed = started
-			return len(claimed), q.trackStarted(ctx, s, claimed)
+			if err := q.trackStarted(ctx, s, claimed); err != nil {
+				return 0, err
+			}
+			return len(claimed), q.yieldToStartedTwins(ctx, s, claimed)
 		})
 	})
 	if err == nil {
@@ -168,7 +177,9 @@ func finishJobs(
 		}
 		n += len(moved)
 	}
-	return n, nil
+
+	// A death or a cancellation can leave a dead job directly before its twin.
+	return n, yieldToNextTwins(ctx, s, queue, byOutcome[jobstore.Dead])
 }
 
 // ending returns the move that takes a job to StateDone or StateDead.

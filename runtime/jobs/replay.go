@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -12,76 +11,81 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
+	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // Replay makes dead jobs ready with fresh attempts, and returns how many. They keep their id, their
 // cursor and their place in their key's order. A job that was cancelled before it started keeps its
-// due time. A unique job stays dead, and is not counted, if it would be a duplicate. It then
-// keeps holding its key until it is discarded.
+// due time.
+//
+// A unique job stays dead, and is not counted, if a twin does its work. If the job held its key, it
+// is then cancelled, so that the key continues. Twins that wait behind the job do not prevent its
+// replay, and are merged into it if they are duplicates.
 func (o Operator) Replay(ctx context.Context, ids ...outbox.ID) (n int, err error) {
 	defer wakeRunners(ctx, o.store)
 	db := o.store.Jobs
 	found, err := finalised(ctx, db, ids)
-	if err == nil {
-		err = untrackDead(ctx, db.Editor(), found)
-	}
 	if err != nil {
 		return 0, err
 	}
-	slices.SortFunc(found, func(a, b jobstore.Job) int { return cmp.Compare(a.Seq, b.Seq) })
+
+	// A unique job that holds its key stays tracked until its replay, or ByUnique could miss it.
+	var records tracker
+	var seqs []int64
+	for _, j := range found {
+		if j.State == jobstore.Dead && !isKeyedAndUnique(j.Key, decodeHeaders(j.Headers)) {
+			seqs = append(seqs, j.Seq)
+		}
+	}
+	if err := records.untrack(ctx, db.Editor(), seqs...); err != nil && !records.off.Load() {
+		return 0, err
+	}
+
+	found = sortedBySeq(found)
 	n, err = edit(ctx, db, found, func(s jobstore.Statements, r *record) (bool, error) {
-		if cmp.Or(r.Outcome, r.State) != jobstore.Dead {
-			return false, nil
+		replayed, err := r.replay(ctx, o.store, s)
+		if replayed && err == nil && isKeyedAndUnique(r.Key, r.meta) {
+			err = records.untrack(ctx, s.Editor(), r.Seq)
 		}
-		if free, err := r.regainValue(ctx, o.store, s); !free || err != nil {
-			return false, err
-		}
-		r.State, r.Outcome, r.Attempts, r.Cancel = jobstore.Ready, "", 0, false
-		r.Priority = cmp.Or(r.meta.Priority, max(r.Priority, priorityHigh))
-		r.AvailableAt = laterOf(r.meta.Due, r.Now)
-		r.meta.Due, r.meta.Withdrawn, r.meta.Replace = time.Time{}, false, false
-		return true, r.save(ctx, s.Editor())
+		return replayed, err
 	})
-	if err == nil {
-		_, err = releaseKeys(ctx, db, operatorIdle) // the ready jobs now keep their keys' order
+	if err == nil { // the ready jobs now keep their keys' order, and others may have yielded
+		_, err = releaseKeys(ctx, db, operatorIdle)
 	}
 	return n, err
 }
 
-// regainValue makes a dead job the holder of its unique value. It returns false if another job
-// holds the value or is about to.
-func (r *record) regainValue(
+func isKeyedAndUnique(key string, h headers) bool { return key != "" && h.Unique != uuid.Nil }
+
+// replay makes a locked job ready if it is dead and no twin does its work, and reports whether it
+// has.
+func (r *record) replay(
 	ctx context.Context, store *parts.Store, s jobstore.Statements,
 ) (_ bool, err error) {
-	value, e := cmp.Or(r.Unique, r.meta.Unique), s.Editor()
-	if value == uuid.Nil && r.UniqueWhile != "" {
-		value, err = valueFromArgs(ctx, store, s, r.ID)
+	if cmp.Or(r.Outcome, r.State) != jobstore.Dead || r.meta.Twin != uuid.Nil {
+		return false, nil
 	}
-	if value == uuid.Nil {
-		return true, err
-	}
-	others, err := standbys(ctx, e, r.Queue, value, batchSize)
-	if err != nil || slices.ContainsFunc(others, func(j *record) bool { return !j.shadow() }) {
-		return false, err
-	}
-	holder, err := recordOf(e.Holder(ctx, value))
-	if err != nil || holder != nil && (holder.State.Unfinished() || holder.done()) {
-		return false, err
-	}
-	if err := e.NoWait(ctx, value); err != nil {
-		return false, err
-	}
-	if holder != nil && holder.ID != r.ID { // a dead job of the same window
-		holder, err = recordOf(e.Hold(ctx, holder.Seq, false))
-		if holder == nil || holder.State != jobstore.Dead {
+	r.meta.Unique = cmp.Or(r.Unique, r.meta.Unique)
+	if r.meta.Unique == uuid.Nil && r.UniqueWhile != "" {
+		if r.meta.Unique, err = valueFromArgs(ctx, store, s, r.ID); err != nil {
 			return false, err
 		}
-		holder.Unique = uuid.Nil
-		err = holder.save(ctx, e)
 	}
-	r.Unique = value
-	return true, err
+	if r.meta.Unique != uuid.Nil {
+		if mayRun, err := r.resolveTwins(ctx, s); !mayRun || err != nil {
+			return false, err
+		}
+	}
+
+	r.State, r.Outcome, r.Attempts, r.Cancel = jobstore.Ready, "", 0, false
+	r.Priority = cmp.Or(r.meta.Priority, max(r.Priority, priorityHigh))
+	r.AvailableAt = laterOf(r.meta.Due, r.Now)
+	r.meta.Due, r.meta.Withdrawn, r.meta.Replace = time.Time{}, false, false
+	if r.Unique != r.meta.Unique { // a twin has the value, but does not do this job's work
+		r.demote()
+	}
+	return true, r.save(ctx, s.Editor())
 }
 
 // valueFromArgs returns the unique value of a job whose enqueuer did not store it in the headers,
@@ -105,12 +109,13 @@ func valueFromArgs(
 }
 
 // edit locks each job in turn and calls f, and returns how often f returned true. It waits for a
-// lock only while it holds no other, so that it cannot deadlock with a business transaction.
+// lock only while it holds no other, so that it cannot deadlock with a business transaction. It
+// skips a job for which f keeps returning jobstore.ErrBusy.
 func edit(
 	ctx context.Context, db jobstore.DB, jobs []jobstore.Job,
 	f func(jobstore.Statements, *record) (bool, error),
 ) (total int, _ error) {
-	for size := 100; len(jobs) > 0; {
+	for size, refusals := 100, 0; len(jobs) > 0; {
 		var seen, n int
 		err := db.Transact(ctx, operatorIdle, func(s jobstore.Statements) error {
 			for seen, n = 0, 0; seen < min(size, len(jobs)); seen++ {
@@ -129,13 +134,16 @@ func edit(
 		})
 		switch {
 		case err == nil:
-			total, jobs, size = total+n, jobs[seen:], 100
+			total, jobs, size, refusals = total+n, jobs[seen:], 100, 0
 		case !errors.Is(err, jobstore.ErrBusy):
 			return total, err
 		case seen > 0:
 			size = seen // repeat the jobs before it
+		case refusals < 4: // a claim locks the job's twin only briefly
+			waits.Sleep(ctx, briefWait<<refusals)
+			refusals++
 		default:
-			jobs = jobs[1:] // its twin is being enqueued
+			jobs, refusals = jobs[1:], 0 // its twin is being enqueued or changed
 		}
 	}
 	return total, nil

@@ -46,6 +46,29 @@ func (c caller) holdLive(ctx context.Context, s selection) ([]*record, error) {
 	return slices.DeleteFunc(held, (*record).hasEnded), err
 }
 
+// holdCancellable locks the selected jobs, and returns those that can be cancelled.
+func (c caller) holdCancellable(ctx context.Context, s selection) ([]*record, error) {
+	held, err := c.holdOthers(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	return c.cancellable(ctx, held)
+}
+
+// cancellable returns those of some locked jobs that are live, or are dead and hold their keys.
+func (c caller) cancellable(ctx context.Context, held []*record) (found []*record, _ error) {
+	for _, r := range held {
+		holds, err := c.findsHold(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		if holds || !r.hasEnded() {
+			found = append(found, r)
+		}
+	}
+	return found, nil
+}
+
 // holdOthers locks and returns the selected jobs, except for that of the calling handler.
 func (c caller) holdOthers(ctx context.Context, s selection) ([]*record, error) {
 	if s.id == uuid.Nil && s.value == uuid.Nil {

@@ -12,20 +12,47 @@ import (
 
 // lookUpLatest is lookUp on a second connection, which sees past the caller's snapshot.
 func (c caller) lookUpLatest(ctx context.Context, s selection) (seqs []int64, err error) {
-	if c.db == nil {
-		return nil, eventstore.ErrUnsupported
-	}
-	read := func(ctx context.Context, db jobstore.Statements) (err error) {
+	err = c.readLatest(ctx, func(ctx context.Context, db jobstore.Statements) (err error) {
 		seqs, err = lookUp(ctx, db.Editor(), s)
 		return err
-	}
-	if !c.aside(ctx, func(ctx context.Context) error { return read(ctx, c.db) }) {
-		err = c.db.Overflow(ctx, read)
-	}
+	})
 	return seqs, err
 }
 
-// refuseStale returns the error for a change that could miss a job, after an error of lookUpLatest.
+// readLatest calls read on a second connection.
+func (c caller) readLatest(ctx context.Context, read jobstore.Read) error {
+	if c.db == nil {
+		return eventstore.ErrUnsupported
+	}
+	if c.aside(ctx, func(ctx context.Context) error { return read(ctx, c.db) }) {
+		return nil
+	}
+	return c.db.Overflow(ctx, read)
+}
+
+// findsHold is holdsKey for a job that the caller has locked. Only MySQL lets a transaction lock a
+// job that has died since its snapshot, which then lacks the hold.
+func (c caller) findsHold(ctx context.Context, r *record) (bool, error) {
+	holds, err := r.holdsKey(ctx, c.Statements)
+	if holds || err != nil || !r.mayHoldKey() {
+		return holds, err
+	}
+	guard, err := c.Editor().Guard(ctx, 0)
+	if err != nil || !guard.Snapshot || !guard.ConflictLocks {
+		return false, err
+	}
+
+	err = c.readLatest(ctx, func(ctx context.Context, db jobstore.Statements) (err error) {
+		holds, err = r.holdsKey(ctx, db)
+		return err
+	})
+	if err != nil {
+		return false, refuseStale(ctx, err)
+	}
+	return holds, nil
+}
+
+// refuseStale returns the error for a change that could miss a job, after an error of readLatest.
 // It asks the caller to repeat the transaction, unless the repetition would fail too. The cause is
 // not wrapped, since it would seem to concern the caller's own connection.
 func refuseStale(ctx context.Context, cause error) error {
@@ -70,8 +97,11 @@ func (o *offer) cancelNewerTwins(ctx context.Context) error {
 		return err
 	}
 	twins, err := holdAll(ctx, e, seqs)
+	if err == nil {
+		twins, err = o.cancellable(ctx, twins)
+	}
 	for _, r := range twins {
-		if err == nil && r.live() && r.replaceable() {
+		if err == nil && r.replaceable() {
 			err = r.cancel(ctx, e, true)
 		}
 	}

@@ -96,6 +96,11 @@ func (r *record) live() bool {
 // job's id, so another job could not answer it.
 func (r *record) replaceable() bool { return !r.done() && !r.meta.Request }
 
+// isSuccessorOf reports whether the other job's handler enqueued the job, which has other work.
+func (r *record) isSuccessorOf(other *record) bool {
+	return r.meta.Parent != uuid.Nil && r.meta.Parent == other.ID
+}
+
 func (r *record) sharesKey(other *record) bool {
 	return r.order().IsOrderedWith(other.order())
 }
@@ -118,6 +123,14 @@ func (r *record) promote() {
 		r.UniqueWhile, r.Retention = r.while(), r.meta.Retain
 	}
 	r.Priority, r.meta.Into = cmp.Or(r.meta.Priority, priorityNormal), uuid.Nil
+}
+
+// demote turns a job into a standby, which a runner merges or admits.
+func (r *record) demote() {
+	r.meta.Priority = cmp.Or(r.meta.Priority, max(r.Priority, priorityHigh))
+	r.meta.Unique = cmp.Or(r.meta.Unique, r.Unique)
+	r.meta.Replace = false // it has already cancelled the jobs that it replaces
+	r.State, r.Priority, r.Unique = jobstore.Ready, standbyPriority(r.meta.Unique), uuid.Nil
 }
 
 func (r *record) save(ctx context.Context, e jobstore.Editor) error {
@@ -173,7 +186,7 @@ func (u rule) covers(ctx context.Context, twin, j *record) (_ bool, err error) {
 		return false, nil
 	case twin.UniqueWhile == whilePeriod:
 		return twin.live() || twin.done(), nil
-	case !twin.live() || twin.ID == j.meta.Parent:
+	case !twin.live() || j.isSuccessorOf(twin) || twin.isSuccessorOf(j):
 		return false, nil
 	case !twin.sharesKey(j):
 		return true, nil

@@ -32,7 +32,12 @@ func (t *tracker) track(
 		return nil
 	}
 	t.added.Add(int64(len(seqs)))
-	err := s.Editor().Track(ctx, seqs, postponed)
+	return t.unlessDenied(s.Editor().Track(ctx, seqs, postponed))
+}
+
+// unlessDenied turns tracking off if err shows a lack of rights. It then returns err only if the
+// transaction has been aborted.
+func (t *tracker) unlessDenied(err error) error {
 	if !cannotTrack(err) {
 		return err
 	}
@@ -111,7 +116,8 @@ func (a *Attempt) saveNote(ctx context.Context, s jobstore.Statements, n jobstor
 	return s.Editor().SaveNote(ctx, a.job.Seq, n, 0)
 }
 
-// tracked returns the unfinished jobs that were recorded with a unique value, or errTrackingDenied.
+// tracked returns the jobs that were recorded with a unique value, and are unfinished or may hold
+// their keys. It can return errTrackingDenied.
 func tracked(ctx context.Context, e jobstore.Editor, value outbox.ID) (all []*record, _ error) {
 	rows, err := mustReadTracked(ctx, e, e.Tracked, value)
 	for _, row := range rows {
@@ -168,19 +174,13 @@ func (r *round) postponed() (seqs []int64) {
 	return seqs
 }
 
-// untrackDead deletes the records of dead jobs before a replay, so that their earlier failures do
-// not count towards the time for which they have been postponed.
-func untrackDead(ctx context.Context, e jobstore.Editor, jobs []jobstore.Job) error {
-	var seqs []int64
-	for _, j := range jobs {
-		if j.State == jobstore.Dead {
-			seqs = append(seqs, j.Seq)
-		}
+// untrack deletes the records of dead jobs that are being replayed, so that their earlier failures
+// do not count towards the time for which they have been postponed.
+func (t *tracker) untrack(ctx context.Context, e jobstore.Editor, seqs ...int64) error {
+	if t.off.Load() {
+		return nil
 	}
-	if err := e.Untrack(ctx, seqs); !cannotTrack(err) {
-		return err
-	}
-	return nil
+	return t.unlessDenied(e.Untrack(ctx, seqs))
 }
 
 // pruneTracked deletes a batch of the records of ended jobs, and reports whether there may be more.
@@ -211,15 +211,16 @@ func (r *Runner) pruneTracked(ctx context.Context) (more bool, err error) {
 	return t.pruneAfter > 0, err
 }
 
-// adoptUntracked records the jobs that released their value under a runner that does not track
-// jobs. The search reads whole queues, so it gets at most a thousandth of the runner's time.
+// adoptUntracked records the jobs that released their value, or died holding their key, under a
+// runner that does not track such jobs. The search reads whole queues, so it gets at most a
+// thousandth of the runner's time.
 func (r *Runner) adoptUntracked(ctx context.Context) (err error) {
 	t, began := &r.tracker, time.Now()
 	if t.off.Load() || began.Before(t.nextAdopt) {
 		return nil
 	}
 	mayRelease := func(r Route) bool {
-		return releasesAtStart(r) || r.Type.Unique == whileUnfinished && r.Type.Keyed
+		return releasesAtStart(r) || r.Type.Unique != "" && r.Type.Keyed
 	}
 	for _, q := range r.queues {
 		if slices.ContainsFunc(q.Routes, mayRelease) {

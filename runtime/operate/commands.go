@@ -67,7 +67,7 @@ var commands = []command{
 		jobFlags(jobListFlags), withJobs(jobCall.list), quickOnAll},
 	{"jobs show", "ID…", "show jobs with their arguments and results",
 		jobFlags(revealFlags), withJobs(jobCall.show), quickOnAll},
-	{"jobs cancel", "[ID…]", "cancel unfinished jobs, even if running",
+	{"jobs cancel", "[ID…]", "cancel jobs that are unfinished or hold their keys",
 		jobFlags(jobChangeFlags), withJobs(jobCall.change), onChosen},
 	{"jobs run-now", "[ID…]", "skip the backoff or delay of jobs",
 		jobFlags(jobChangeFlags, delayedJobsFlag), withJobs(jobCall.change), onChosen},

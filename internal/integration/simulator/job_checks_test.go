@@ -16,7 +16,8 @@ const slack = 200 * time.Millisecond
 // checkRow checks that the history of a job explains the state in which it was listed.
 func (w *jobWorld) checkRow(j *job, listed moment) {
 	switch state := j.row.State; {
-	case j.row.Cancelled && !j.cancellable && (w.simulated || j.unique() == ""):
+	case j.row.Cancelled && !j.cancellable && !w.mayHaveYielded(j) &&
+		(w.simulated || j.unique() == ""):
 		w.fail("command", "%v is cancelled, but nothing selected it", j)
 	case state != "" && state != jobs.StateDone && j.done > 0 && j.done < listed:
 		w.fail("once", "%v is not done, although its writes have committed", j)
@@ -120,15 +121,22 @@ func (w *jobWorld) checkOrder(j *job) {
 			w.fail("order", "%v starts before %v", j, earlier)
 		}
 		// A job may have started before the replay of an earlier one, which has since died again.
-		if earlier.precedes(j) && w.holdsKey(earlier) && earlier.replays == 0 && w.startsAtOnce() {
+		if earlier.precedes(j) && w.holdsKey(earlier.row) && earlier.replays == 0 &&
+			w.startsAtOnce() {
 			w.fail("order", "%v passes the dead %v", j, earlier)
 		}
 	}
 }
 
-// holdsKey reports whether j is dead, and keeps the later jobs of its key waiting.
-func (w *jobWorld) holdsKey(j *job) bool {
-	return j.row.State == jobs.StateDead && !j.row.Cancelled && !w.Hooks
+// holdsKey reports whether a job is dead, and keeps the later jobs of its key waiting.
+func (w *jobWorld) holdsKey(row jobs.Status) bool {
+	return row.State == jobs.StateDead && !row.Cancelled && row.Key != "" && !w.Hooks
+}
+
+// mayHaveYielded reports whether j can be cancelled because a twin took over after its death.
+func (w *jobWorld) mayHaveYielded(j *job) bool {
+	return j.row.Cancelled && j.row.Error != jobs.ErrCancelled.Error() && j.key() != "" &&
+		!w.Hooks && len(w.jobsWhere(j.isTwin)) > 0
 }
 
 // checkOverlap checks a new call against those that are running.
@@ -237,7 +245,7 @@ func (w *jobWorld) checkJobProgress(j *job) {
 	w.troubled = w.troubled || time.Since(j.due) > promptly
 	if w.pauses[j.queue()].active() || slices.ContainsFunc(w.jobs, func(other *job) bool {
 		isAhead := other.sharesKey(j) && other.row.Seq < j.row.Seq
-		return isAhead && (other.row.State.Unfinished() || w.holdsKey(other))
+		return isAhead && (other.row.State.Unfinished() || w.holdsKey(other.row))
 	}) {
 		j.excused = latest(j.excused, time.Now())
 	}

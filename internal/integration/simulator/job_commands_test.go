@@ -23,7 +23,7 @@ func (w *jobWorld) selectsJob(s step, row jobs.Status) bool {
 	widened := s.With == "id" || s.With == "widened"
 	switch s.Do {
 	case "jobs cancel":
-		return row.State.Unfinished()
+		return row.State.Unfinished() || w.holdsKey(row)
 	case "jobs replay":
 		return row.State == jobs.StateDead && (widened || !row.Cancelled)
 	case "jobs run-now":
@@ -110,7 +110,7 @@ func (w *jobWorld) jobCommand(s step) {
 		case s.Do == "jobs replay" && j.replaying:
 			want--
 			j.stuck = true
-			if w.simulated && !j.answered && !w.hadTwin(j, began) {
+			if w.simulated && !j.answered && !w.hadTwin(j, began) && !w.mayHaveYielded(j) {
 				w.fail("command", "%q left %v, which has no twin", line, j)
 			}
 		}

@@ -211,10 +211,12 @@ func (w *jobWorld) target(s step) (_ jobs.Target, selected []*job, want jobs.Mat
 	like, when := w.describe(s)
 	target := jobs.ByUnique(like.task, when, jobs.WithHeader(tenantHeader, like.By))
 	scope := w.jobsWhere(like.isTwin)
+	endsHold := func(j *job) bool { return s.Do != "reschedule" && w.holdsKey(j.row) }
 	if like.unique() == "" || s.With == "id" && s.Do != "replace" && w.simulated {
 		target = jobs.ByID(uuid.Max)
-		scope = w.jobsWhere(
-			func(j *job) bool { return j.Kind == s.Kind && j.By == s.Key && j.live() })
+		scope = w.jobsWhere(func(j *job) bool {
+			return j.Kind == s.Kind && j.By == s.Key && (j.live() || endsHold(j))
+		})
 		if len(scope) > 0 {
 			scope = scope[s.N%len(scope):][:1]
 			target = jobs.ByID(scope[0].id)
@@ -223,11 +225,11 @@ func (w *jobWorld) target(s step) (_ jobs.Target, selected []*job, want jobs.Mat
 	for _, j := range scope {
 		if s.Do == "reschedule" {
 			j.earliest = earlier(j.earliest, like.due)
-		} else if s.With != "abort" && (j.live() || !w.simulated) {
+		} else if s.With != "abort" && (j.live() || endsHold(j) || !w.simulated) {
 			j.cancellable = true
 			w.waive(j)
 		}
-		if j.waiting() {
+		if j.waiting() || endsHold(j) {
 			selected, want.Waiting = append(selected, j), want.Waiting+1
 		} else if j.live() {
 			want.Running++

@@ -114,6 +114,7 @@ var stories = append([]story{
 		jobQueue: jobs.Queue{Limit: 1, Rate: jobs.Rate{Jobs: 2, Per: tick}},
 	},
 	{name: "unique-jobs", run: uniqueJobs},
+	{name: "superseded-jobs", run: supersededJobs, withoutHooks: true},
 	{
 		name: "dead-jobs", run: deadJobs, jobAttempts: 3,
 		jobQueue: jobs.Queue{DeadRetention: time.Hour, CancelledRetention: time.Minute},
@@ -457,6 +458,30 @@ func uniqueJobs(w *trial) {
 	})
 	w.await("d2", "e1")
 	w.command("jobs discard --all")
+}
+
+// supersededJobs has four keys that dead unique jobs hold. A twin takes over from the first, and
+// the second is replayed before its twin. The third is replaced, and the fourth is cancelled.
+func supersededJobs(w *trial) {
+	for _, label := range []string{"a1", "b1", "c1", "d1"} {
+		w.fail(label, errInvalid)
+	}
+	w.submit("revoke", "a1 b1 c1 d1")
+	w.awaitRows(4, "job WHERE state = 'dead'")
+	w.submit("keyed", "b2 d2")
+	w.submit("revoke", "a2 b3")
+	w.await("a2")
+
+	w.repair("b1")
+	w.command("jobs replay --key b")
+	w.await("b1", "b2", "b3")
+	w.commit("replacement", func(ctx context.Context, tx any) error {
+		dead := jobs.ByUnique(errand{"revoke", "c"})
+		_, err := jobs.ReplaceTx(ctx, w.store, tx, dead, errand{"revoke", "c2"})
+		return err
+	})
+	w.command("jobs cancel --key d --state dead")
+	w.await("c2", "d2")
 }
 
 // deadJobs has a job that dies and is replayed. Two more, one running and one waiting, are

@@ -5,6 +5,7 @@ package operation
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
@@ -61,7 +62,7 @@ var Changes = map[string]Change{
 	"inbox discard":    {"message", "discarded", discardCandidates, discardAndRelease},
 	"inbox retry-now":  {"failing message", "made due", retryCandidates, retryMessages},
 	"inbox park":       {"message", "parked", heldMessages(parkable), parkAndRelease},
-	"jobs cancel":      {"job", "cancelled", unfinishedJobs, onJobs(jobs.Operator.Cancel)},
+	"jobs cancel":      {"job", "cancelled", cancellableJobs, onJobs(jobs.Operator.Cancel)},
 	"jobs run-now":     {"job", "made due", waitingJobs, onJobs(jobs.Operator.RunNow)},
 	"jobs replay": {"dead job", "replayed", deadJobs(replayable),
 		onJobs(jobs.Operator.Replay)},
@@ -209,12 +210,52 @@ func waitingJobs(ctx context.Context, o *parts.Store, s Selection) ([]Row, error
 	return rows, nil
 }
 
-func unfinishedJobs(ctx context.Context, o *parts.Store, s Selection) ([]Row, error) {
+// cancellableJobs selects unfinished jobs, and dead jobs that hold their keys.
+func cancellableJobs(ctx context.Context, o *parts.Store, s Selection) ([]Row, error) {
 	rows, err := jobsIn("", unfinished)(ctx, o, s)
+	if err != nil {
+		return nil, err
+	}
+	holders, err := keyHolders(ctx, o, s)
+	if err != nil {
+		return nil, err
+	}
+
+	rows = append(rows, holders...)
+	sortRows(rows)
+	rows = slices.CompactFunc(rows, func(a, b Row) bool { return a.Seq == b.Seq }) // it just died
 	for n := range rows {
 		rows[n].lastFirst = true
 	}
-	return rows, err
+	return rows, nil
+}
+
+// keyHolders selects the dead jobs that hold their keys.
+func keyHolders(ctx context.Context, o *parts.Store, s Selection) ([]Row, error) {
+	s.State = cmp.Or(s.State, jobs.StateDead) // which leaves out the cancelled jobs
+	queues := map[string]bool{}
+	rows, err := deadJobs(func(j jobs.Status, s Selection) bool {
+		mayHold := dead(j, s) && j.Key != ""
+		if mayHold {
+			queues[j.Queue] = true
+		}
+		return mayHold
+	})(ctx, o, s)
+	if err != nil {
+		return nil, err
+	}
+
+	isHeld := map[int64]bool{}
+	for queue := range queues {
+		holds, err := o.Jobs.Holds(ctx, queue, math.MaxInt32)
+		if err != nil {
+			return nil, err
+		}
+		for _, h := range holds {
+			isHeld[h.Seq] = true
+		}
+	}
+	return slices.DeleteFunc(rows, func(r Row) bool { return !isHeld[r.Seq] }), nil
 }
 
 func deadJobs(eligible func(jobs.Status, Selection) bool) selectFunc {

@@ -21,6 +21,7 @@ func TestJobs(t *testing.T, open func(*testing.T) JobHarness) {
 	for _, tests := range []jobTests{
 		jobBasics, jobLeases, jobOrder, jobSchedules, jobSeeking, jobUniqueness, jobChanges,
 		jobIdentity, jobDeaths, jobCrashes, jobHolds, jobPayloads, jobRounds, jobFences,
+		jobHoldChanges, jobHoldTwins,
 	} {
 		tests.run(t, open)
 	}
@@ -29,7 +30,7 @@ func TestJobs(t *testing.T, open func(*testing.T) JobHarness) {
 // TestJobsOverlap adds the checks for engines on which write transactions can overlap.
 func TestJobsOverlap(t *testing.T, open func(*testing.T) JobHarness) {
 	for _, tests := range []jobTests{
-		jobOverlap, jobConnections, jobUniqueOverlap, jobIdentityOverlap,
+		jobOverlap, jobConnections, jobUniqueOverlap, jobIdentityOverlap, jobHoldOverlap,
 	} {
 		tests.run(t, open)
 	}

@@ -10,6 +10,11 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
+// syncKinds has a keyed kind for each kind of uniqueness.
+var syncKinds = []string{"syncpending", "syncunfinished", "syncperiod"}
+
+var heldKinds = append([]string{"keyed", "parking", "synctenant"}, syncKinds...)
+
 // refusingFirst returns a queue in which the job with the number 1 dies.
 func (w *jobWorld) refusingFirst() jobs.Queue {
 	return txJobs(func(ctx context.Context, tx any, a jobArgs) error {
@@ -17,7 +22,7 @@ func (w *jobWorld) refusingFirst() jobs.Queue {
 			return outbox.Permanent(errJob)
 		}
 		return w.write(ctx, tx, a)
-	}, "keyed", "parking")
+	}, heldKinds...)
 }
 
 // holdKey lets the first of three jobs of a key die, while a job of another key succeeds. The last

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -56,6 +57,12 @@ var jobKinds = map[string]jobs.Type{
 	"revoke":     {Unique: "unfinished", Keyed: true},
 	"capture":    {Unique: "unfinished", Keyed: true}, // by N
 	"instant":    {Unique: "period", UniquePeriod: time.Millisecond},
+
+	// These kinds are unique by Note, whatever their key.
+	"syncpending":    {Unique: "pending", Keyed: true},
+	"syncunfinished": {Unique: "unfinished", Keyed: true},
+	"syncperiod":     {Unique: "period", UniquePeriod: 1_000_000 * time.Hour, Keyed: true},
+	"synctenant":     {Unique: "unfinished", Keyed: true, Scope: outbox.Scope{Header: "tenant"}},
 }
 
 func (a jobArgs) OutboxJob() jobs.Spec {
@@ -64,6 +71,9 @@ func (a jobArgs) OutboxJob() jobs.Spec {
 	t.Queue, t.Args = "q", jobArgs{}
 	if a.Kind == "capture" {
 		return jobs.Spec{Type: &t, Key: a.Key, Unique: []string{fmt.Sprint(a.N)}}
+	}
+	if strings.HasPrefix(a.Kind, "sync") {
+		return jobs.Spec{Type: &t, Key: a.Key, Unique: []string{a.Note}}
 	}
 	if t.Keyed {
 		return jobs.Spec{Type: &t, Key: a.Key}

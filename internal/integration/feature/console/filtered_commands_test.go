@@ -40,8 +40,9 @@ var changes = map[string]change{
 	"inbox park":       {map[string]string{"waiting": "--waiting"}, anyRow},
 	"inbox replay":     {map[string]string{"parked": ""}, anyRow},
 	"inbox discard":    {map[string]string{"parked": "", "waiting": "--waiting"}, anyRow},
-	"jobs cancel": {map[string]string{"jobs": ""},
-		func(r row, _ bool) bool { return isUnfinished(r) }},
+	"jobs cancel": {map[string]string{"jobs": ""}, func(r row, _ bool) bool {
+		return isUnfinished(r) || r.state == "dead" && r.holdsKey
+	}},
 	"jobs run-now": {map[string]string{"jobs": ""}, func(r row, isNamed bool) bool {
 		return r.state == "retrying" || r.state == "delayed" && isNamed
 	}},

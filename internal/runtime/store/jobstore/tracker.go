@@ -14,12 +14,18 @@ type tracker interface {
 	Track(ctx context.Context, seqs []int64, postponed bool) error
 	// Untrack deletes the records of jobs.
 	Untrack(ctx context.Context, seqs []int64) error
-	// Tracked returns the unfinished jobs that were recorded with a unique value.
+	// Tracked returns the jobs that were recorded with a unique value, if they are unfinished, or
+	// if they have a key and are dead but not cancelled.
 	Tracked(ctx context.Context, value storage.ID) ([]*Record, error)
-	// Untracked returns the unfinished unique jobs that are not holders, standbys or recorded. It
-	// reads all of the queue's unfinished jobs.
+	// TrackedHolders returns the seqs of the jobs that were recorded with one of the values, and
+	// have a Hold in force.
+	TrackedHolders(ctx context.Context, values []storage.ID) ([]int64, error)
+	// Untracked returns the unique jobs that are not recorded, if they have a Hold in force, or if
+	// they are unfinished and neither holders nor standbys. It reads all of the queue's unfinished
+	// jobs.
 	Untracked(ctx context.Context, queue string) ([]int64, error)
-	// EndedTracked returns the recorded jobs that have ended or been deleted, in seq order.
+	// EndedTracked returns the recorded jobs that have ended or been deleted, in seq order. It
+	// leaves out the unique jobs that have a Hold in force.
 	EndedTracked(ctx context.Context, after int64, limit int) ([]int64, error)
 	// Postponed returns the queue's unfinished job that was postponed first, and how long ago that
 	// was. The seq is 0 if there is no such job.

@@ -61,6 +61,17 @@ func (q jobQueries) InsertMany(ctx context.Context, all []jobstore.NewJob) error
 	}))
 }
 
+func (q jobQueries) HasHold(ctx context.Context, job jobstore.Ref) (bool, error) {
+	allowed, err := q.db.MayReadJobHolds(ctx)
+	if err != nil {
+		return false, q.s.failed("jobs: find a held key", err)
+	}
+	if !allowed {
+		return false, jobstore.ErrHoldsDenied
+	}
+	return q.JobStatements.HasHold(ctx, job)
+}
+
 func (q jobQueries) MayReadTracked(ctx context.Context) (bool, error) {
 	allowed, err := q.db.MayReadTrackedJobs(ctx)
 	return allowed, q.s.failed("jobs: read", err)

@@ -28,6 +28,19 @@ func (q JobStatements) Holds(
 	return convert.Map(rows, jobHold), q.failed("jobs: find held keys", err)
 }
 
+func (q JobStatements) HasHold(ctx context.Context, job jobstore.Ref) (bool, error) {
+	n, err := q.DB.CountJobHolds(ctx, query.CountJobHoldsParams{Seq: job.Seq, Fence: job.Fence})
+	return n > 0, q.failed("jobs: find a held key", err)
+}
+
+func (q JobStatements) UniqueHolders(
+	ctx context.Context, queue string, keys []string,
+) ([]int64, error) {
+	p := query.ListUniqueJobHoldsParams{Queue: queue, Keys: keys}
+	seqs, err := q.DB.ListUniqueJobHolds(ctx, p)
+	return seqs, q.failed("jobs: find held keys", err)
+}
+
 func (q JobStatements) EndedHolds(ctx context.Context, limit int) ([]jobstore.Hold, error) {
 	rows, err := q.DB.ListEndedJobHolds(ctx, limit)
 	return convert.Map(rows, jobHold), q.failed("jobs: find released keys", err)

@@ -26,6 +26,11 @@ func (q JobStatements) Tracked(ctx context.Context, value storage.ID) ([]*jobsto
 	return convert.Map(rows, jobRecord), q.failed("jobs: read", err)
 }
 
+func (q JobStatements) TrackedHolders(ctx context.Context, values []storage.ID) ([]int64, error) {
+	seqs, err := q.DB.ListTrackedJobHolds(ctx, convert.Map(values, storage.ID.String))
+	return seqs, q.failed("jobs: find held keys", err)
+}
+
 func (q JobStatements) Untracked(ctx context.Context, queue string) ([]int64, error) {
 	seqs, err := q.DB.ListUntrackedJobs(ctx, queue)
 	return seqs, q.failed("jobs: find untracked jobs", err)
