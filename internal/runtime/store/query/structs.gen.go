@@ -255,6 +255,8 @@ type CountHandledRow struct {
 	Events   int64
 }
 
+type CountJobHoldsParams = CompleteJobParams
+
 type CountJobsParams struct {
 	Queue string
 	State string
@@ -959,6 +961,8 @@ type ListTenantJobHeadsParams struct {
 }
 
 type ListTenantJobHeadsRow = ListDueJobsRow
+
+type ListUniqueJobHoldsParams = ListJobHeadsParams
 
 type ListUnreachableRow = ListProcessesRow
 

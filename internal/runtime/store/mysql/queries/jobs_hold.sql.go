@@ -9,6 +9,23 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
 )
 
+func (q *Queries) CountJobHolds(ctx context.Context, p query.CountJobHoldsParams) (int64, error) {
+	var c struct {
+		Count int64
+	}
+	columns := []any{&c.Count}
+	err := query.One(ctx, q.conn, q.statements.CountJobHolds(p), columns)
+	return c.Count, err
+}
+
+func (s *Statements) CountJobHolds(p query.CountJobHoldsParams) query.Statement {
+	return query.Bind(s.countJobHolds, p.Seq, p.Fence)
+}
+
+const countJobHolds = `-- name: CountJobHolds :one
+SELECT count(*) FROM ` + "`" + `zqjobs_job_hold` + "`" + ` o WHERE o.seq = ? AND o.fence = ?
+`
+
 func (q *Queries) DeleteJobHold(ctx context.Context, p query.DeleteJobHoldParams) error {
 	return query.Exec(ctx, q.conn, q.statements.DeleteJobHold(p))
 }
@@ -90,4 +107,27 @@ const listJobHolds = `-- name: ListJobHolds :many
 SELECT o.queue, o.key, o.seq, o.fence FROM ` + "`" + `zqjobs_job_hold` + "`" + ` o
 WHERE o.queue = ? AND (SELECT count(*) FROM ` + "`" + `zqjobs_job` + "`" + ` d WHERE d.seq = o.seq AND d.fence = o.fence
         AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome))) = 1 ORDER BY o.seq LIMIT ?
+`
+
+// Returns the dead unique jobs that hold some keys.
+func (q *Queries) ListUniqueJobHolds(ctx context.Context, p query.ListUniqueJobHoldsParams) ([]int64, error) {
+	var c struct {
+		Seq int64
+	}
+	columns := []any{&c.Seq}
+	return query.Many(ctx, q.conn, q.statements.ListUniqueJobHolds(p), columns, func() int64 {
+		return c.Seq
+	})
+}
+
+func (s *Statements) ListUniqueJobHolds(p query.ListUniqueJobHoldsParams) query.Statement {
+	return query.Expand(
+		s.listUniqueJobHolds, p.Queue, query.ListOf("keys", p.Keys),
+	)
+}
+
+const listUniqueJobHolds = `-- name: ListUniqueJobHolds :many
+SELECT o.seq FROM ` + "`" + `zqjobs_job_hold` + "`" + ` o FORCE INDEX (job_hold_key)
+WHERE o.queue = ? AND o.key IN (/*SLICE:keys*/?) AND (SELECT count(*) FROM ` + "`" + `zqjobs_job` + "`" + ` d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome)) AND d.unique_while <> '') = 1
 `

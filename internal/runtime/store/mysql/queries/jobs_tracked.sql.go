@@ -95,7 +95,7 @@ const findTrackedJobs = `-- name: FindTrackedJobs :many
 SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AS SIGNED) AS read_at
 FROM ` + "`" + `zqjobs_job_tracked` + "`" + ` t FORCE INDEX (job_tracked_value) STRAIGHT_JOIN ` + "`" + `zqjobs_job` + "`" + ` j ON j.seq = t.seq
-WHERE t.unique_value = ? AND j.state NOT IN ('ended', 'done', 'dead')
+WHERE t.unique_value = ? AND (j.state NOT IN ('ended', 'done', 'dead') OR j.key <> '' AND j.cancel = 0 AND 'dead' IN (j.state, j.outcome))
 `
 
 type InsertTrackedBoundParams struct {
@@ -135,7 +135,32 @@ func (s *Statements) ListEndedTrackedJobs(p query.ListEndedTrackedJobsParams) qu
 
 const listEndedTrackedJobs = `-- name: ListEndedTrackedJobs :many
 SELECT t.seq FROM ` + "`" + `zqjobs_job_tracked` + "`" + ` t WHERE t.seq > ? AND (SELECT count(*) FROM ` + "`" + `zqjobs_job` + "`" + ` u WHERE u.seq = t.seq AND u.state NOT IN ('ended', 'done', 'dead')) = 0
+  AND (SELECT count(*) FROM ` + "`" + `zqjobs_job_hold` + "`" + ` o WHERE o.seq = t.seq AND (SELECT count(*) FROM ` + "`" + `zqjobs_job` + "`" + ` d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome)) AND d.unique_while <> '') = 1) = 0
 ORDER BY t.seq LIMIT ?
+`
+
+// Returns the dead jobs that have one of some unique values, and hold their keys.
+func (q *Queries) ListTrackedJobHolds(ctx context.Context, uniqueValues []string) ([]int64, error) {
+	var c struct {
+		Seq int64
+	}
+	columns := []any{&c.Seq}
+	return query.Many(ctx, q.conn, q.statements.ListTrackedJobHolds(uniqueValues), columns, func() int64 {
+		return c.Seq
+	})
+}
+
+func (s *Statements) ListTrackedJobHolds(uniqueValues []string) query.Statement {
+	return query.Expand(
+		s.listTrackedJobHolds, query.ListOf("unique_values", uniqueValues),
+	)
+}
+
+const listTrackedJobHolds = `-- name: ListTrackedJobHolds :many
+SELECT t.seq FROM ` + "`" + `zqjobs_job_tracked` + "`" + ` t FORCE INDEX (job_tracked_value)
+WHERE t.unique_value IN (/*SLICE:unique_values*/?) AND (SELECT count(*) FROM ` + "`" + `zqjobs_job_hold` + "`" + ` o WHERE o.seq = t.seq AND (SELECT count(*) FROM ` + "`" + `zqjobs_job` + "`" + ` d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome)) AND d.unique_while <> '') = 1) > 0
 `
 
 func (q *Queries) ListTrackedJobs(ctx context.Context, uniqueValue string) ([]int64, error) {
@@ -167,13 +192,17 @@ func (q *Queries) ListUntrackedJobs(ctx context.Context, queue string) ([]int64,
 }
 
 func (s *Statements) ListUntrackedJobs(queue string) query.Statement {
-	return query.Bind(s.listUntrackedJobs, queue)
+	return query.Bind(s.listUntrackedJobs, queue, queue)
 }
 
 const listUntrackedJobs = `-- name: ListUntrackedJobs :many
 SELECT j.seq FROM ` + "`" + `zqjobs_job` + "`" + ` j FORCE INDEX (job_due)
 WHERE j.queue = ? AND j.state IN ('ready', 'running', 'blocked') AND j.priority <= 4
   AND j.unique_while <> '' AND j.unique_key IS NULL AND (SELECT count(*) FROM ` + "`" + `zqjobs_job_tracked` + "`" + ` t WHERE t.seq = j.seq) = 0
+UNION ALL
+SELECT o.seq FROM ` + "`" + `zqjobs_job_hold` + "`" + ` o WHERE o.queue = ? AND (SELECT count(*) FROM ` + "`" + `zqjobs_job` + "`" + ` d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome)) AND d.unique_while <> '') = 1
+  AND (SELECT count(*) FROM ` + "`" + `zqjobs_job_tracked` + "`" + ` k WHERE k.seq = o.seq) = 0
 `
 
 // Ignores the caller's snapshot. It locks only index entries, so runners can still update the rows.

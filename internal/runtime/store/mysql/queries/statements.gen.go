@@ -51,6 +51,7 @@ type Statements struct {
 	countEventsWithoutRetention string
 	countFailure                string
 	countHandled                string
+	countJobHolds               string
 	countJobs                   string
 	countPurgeable              string
 	countRelaysAndShards        string
@@ -164,7 +165,9 @@ type Statements struct {
 	listSlowInserts             string
 	listStartableJobs           string
 	listTenantJobHeads          string
+	listTrackedJobHolds         string
 	listTrackedJobs             string
+	listUniqueJobHolds          string
 	listUniqueKeys              string
 	listUnreachable             string
 	listUntrackedJobs           string
@@ -294,6 +297,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		countEventsWithoutRetention: rename(countEventsWithoutRetention),
 		countFailure:                rename(countFailure),
 		countHandled:                rename(countHandled),
+		countJobHolds:               rename(countJobHolds),
 		countJobs:                   rename(countJobs),
 		countPurgeable:              rename(countPurgeable),
 		countRelaysAndShards:        rename(countRelaysAndShards),
@@ -407,7 +411,9 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		listSlowInserts:             rename(listSlowInserts),
 		listStartableJobs:           rename(listStartableJobs),
 		listTenantJobHeads:          rename(listTenantJobHeads),
+		listTrackedJobHolds:         rename(listTrackedJobHolds),
 		listTrackedJobs:             rename(listTrackedJobs),
+		listUniqueJobHolds:          rename(listUniqueJobHolds),
 		listUniqueKeys:              rename(listUniqueKeys),
 		listUnreachable:             rename(listUnreachable),
 		listUntrackedJobs:           rename(listUntrackedJobs),

@@ -83,7 +83,7 @@ const findTrackedJobs = `-- name: FindTrackedJobs :many
 SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
 FROM "zqschema"."zqjobs_job" j WHERE j.seq = ANY (ARRAY(SELECT t.seq FROM "zqschema"."zqjobs_job_tracked" t WHERE t.unique_value = ($1::text)))
-  AND j.state NOT IN ('ended', 'done', 'dead')
+  AND (j.state NOT IN ('ended', 'done', 'dead') OR j.key <> '' AND NOT j.cancel AND 'dead' IN (j.state, j.outcome))
 `
 
 func (q *Queries) ListEndedTrackedJobs(ctx context.Context, p query.ListEndedTrackedJobsParams) ([]int64, error) {
@@ -104,7 +104,30 @@ func (s *Statements) ListEndedTrackedJobs(p query.ListEndedTrackedJobsParams) qu
 
 const listEndedTrackedJobs = `-- name: ListEndedTrackedJobs :many
 SELECT t.seq FROM "zqschema"."zqjobs_job_tracked" t WHERE t.seq > ($1::bigint) AND (SELECT count(*) FROM "zqschema"."zqjobs_job" u WHERE u.seq = t.seq AND u.state NOT IN ('ended', 'done', 'dead')) = 0
+  AND (SELECT count(*) FROM "zqschema"."zqjobs_job_hold" o WHERE o.seq = t.seq AND (SELECT count(*) FROM "zqschema"."zqjobs_job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (NOT d.cancel AND 'dead' IN (d.state, d.outcome)) AND d.unique_while <> '') = 1) = 0
 ORDER BY t.seq LIMIT $2::integer
+`
+
+// Returns the dead jobs that have one of some unique values, and hold their keys.
+func (q *Queries) ListTrackedJobHolds(ctx context.Context, uniqueValues []string) ([]int64, error) {
+	var c struct {
+		Seq int64
+	}
+	columns := []any{&c.Seq}
+	return Many(ctx, q.conn, q.statements.ListTrackedJobHolds(uniqueValues), columns, func() int64 {
+		return c.Seq
+	})
+}
+
+func (s *Statements) ListTrackedJobHolds(uniqueValues []string) query.Statement {
+	return query.Bind(s.listTrackedJobHolds, uniqueValues)
+}
+
+const listTrackedJobHolds = `-- name: ListTrackedJobHolds :many
+SELECT t.seq FROM "zqschema"."zqjobs_job_tracked" t
+WHERE t.unique_value = ANY ($1::text[]) AND (SELECT count(*) FROM "zqschema"."zqjobs_job_hold" o WHERE o.seq = t.seq AND (SELECT count(*) FROM "zqschema"."zqjobs_job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (NOT d.cancel AND 'dead' IN (d.state, d.outcome)) AND d.unique_while <> '') = 1) > 0
 `
 
 func (q *Queries) ListUntrackedJobs(ctx context.Context, queue string) ([]int64, error) {
@@ -124,6 +147,10 @@ func (s *Statements) ListUntrackedJobs(queue string) query.Statement {
 const listUntrackedJobs = `-- name: ListUntrackedJobs :many
 SELECT j.seq FROM "zqschema"."zqjobs_job" j WHERE j.queue = $1 AND j.state IN ('ready', 'running', 'blocked') AND j.priority <= 4
   AND j.unique_while <> '' AND j.unique_key IS NULL AND (SELECT count(*) FROM "zqschema"."zqjobs_job_tracked" t WHERE t.seq = j.seq) = 0
+UNION ALL
+SELECT o.seq FROM "zqschema"."zqjobs_job_hold" o WHERE o.queue = $1 AND (SELECT count(*) FROM "zqschema"."zqjobs_job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (NOT d.cancel AND 'dead' IN (d.state, d.outcome)) AND d.unique_while <> '') = 1
+  AND (SELECT count(*) FROM "zqschema"."zqjobs_job_tracked" k WHERE k.seq = o.seq) = 0
 `
 
 func (q *Queries) MayReadTrackedJobs(ctx context.Context) (bool, error) {

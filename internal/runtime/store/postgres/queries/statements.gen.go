@@ -45,6 +45,7 @@ type Statements struct {
 	countFailure                             string
 	countHandled                             string
 	countJobGuards                           string
+	countJobHolds                            string
 	countJobIndexReads                       string
 	countJobs                                string
 	countPurgeable                           string
@@ -158,6 +159,8 @@ type Statements struct {
 	listShards                               string
 	listStartableJobs                        string
 	listTenantJobHeads                       string
+	listTrackedJobHolds                      string
+	listUniqueJobHolds                       string
 	listUnreachable                          string
 	listUntrackedJobs                        string
 	listWaitingMessages                      string
@@ -173,6 +176,7 @@ type Statements struct {
 	markOvertaken                            string
 	markReplay                               string
 	markSequence                             string
+	mayReadJobHolds                          string
 	mayReadTrackedJobs                       string
 	measureHolds                             string
 	moveDueEvents                            string
@@ -288,6 +292,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		countFailure:                             rename(countFailure),
 		countHandled:                             rename(countHandled),
 		countJobGuards:                           rename(countJobGuards),
+		countJobHolds:                            rename(countJobHolds),
 		countJobIndexReads:                       rename(countJobIndexReads),
 		countJobs:                                rename(countJobs),
 		countPurgeable:                           rename(countPurgeable),
@@ -401,6 +406,8 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		listShards:                               rename(listShards),
 		listStartableJobs:                        rename(listStartableJobs),
 		listTenantJobHeads:                       rename(listTenantJobHeads),
+		listTrackedJobHolds:                      rename(listTrackedJobHolds),
+		listUniqueJobHolds:                       rename(listUniqueJobHolds),
 		listUnreachable:                          rename(listUnreachable),
 		listUntrackedJobs:                        rename(listUntrackedJobs),
 		listWaitingMessages:                      rename(listWaitingMessages),
@@ -416,6 +423,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		markOvertaken:                            rename(markOvertaken),
 		markReplay:                               rename(markReplay),
 		markSequence:                             rename(markSequence),
+		mayReadJobHolds:                          rename(mayReadJobHolds),
 		mayReadTrackedJobs:                       rename(mayReadTrackedJobs),
 		measureHolds:                             rename(measureHolds),
 		moveDueEvents:                            rename(moveDueEvents),

@@ -9,6 +9,23 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
 )
 
+func (q *Queries) CountJobHolds(ctx context.Context, p query.CountJobHoldsParams) (int64, error) {
+	var c struct {
+		Count int64
+	}
+	columns := []any{&c.Count}
+	err := query.One(ctx, q.conn, q.statements.CountJobHolds(p), columns)
+	return c.Count, err
+}
+
+func (s *Statements) CountJobHolds(p query.CountJobHoldsParams) query.Statement {
+	return query.Bind(s.countJobHolds, p.Seq, p.Fence)
+}
+
+const countJobHolds = `-- name: CountJobHolds :one
+SELECT count(*) FROM "zqjobs_job_hold" o WHERE o.seq = ?1 AND o.fence = ?2
+`
+
 func (q *Queries) DeleteJobHold(ctx context.Context, p query.DeleteJobHoldParams) error {
 	return query.Exec(ctx, q.conn, q.statements.DeleteJobHold(p))
 }
@@ -90,4 +107,28 @@ const listJobHolds = `-- name: ListJobHolds :many
 SELECT o.queue, o.key, o.seq, o.fence FROM "zqjobs_job_hold" o
 WHERE o.queue = ?1 AND (SELECT count(*) FROM "zqjobs_job" d WHERE d.seq = o.seq AND d.fence = o.fence
         AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome))) = 1 ORDER BY o.seq LIMIT ?2
+`
+
+// Returns the dead unique jobs that hold some keys.
+// types: keys []string
+func (q *Queries) ListUniqueJobHolds(ctx context.Context, p query.ListUniqueJobHoldsParams) ([]int64, error) {
+	var c struct {
+		Seq int64
+	}
+	columns := []any{&c.Seq}
+	return query.Many(ctx, q.conn, q.statements.ListUniqueJobHolds(p), columns, func() int64 {
+		return c.Seq
+	})
+}
+
+func (s *Statements) ListUniqueJobHolds(p query.ListUniqueJobHoldsParams) query.Statement {
+	return query.Bind(
+		s.listUniqueJobHolds, p.Queue, convert.TextsToText(p.Keys),
+	)
+}
+
+const listUniqueJobHolds = `-- name: ListUniqueJobHolds :many
+SELECT o.seq FROM "zqjobs_job_hold" o
+WHERE o.queue = ?1 AND o.key IN (SELECT v.value FROM json_each(CAST(?2 AS TEXT)) AS v) AND (SELECT count(*) FROM "zqjobs_job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome)) AND d.unique_while <> '') = 1
 `

@@ -82,7 +82,7 @@ const findTrackedJobs = `-- name: FindTrackedJobs :many
 SELECT j.seq, j.fence, j.key, j.key_tenant, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "zqjobs_job" j WHERE j.seq IN (SELECT t.seq FROM "zqjobs_job_tracked" t WHERE t.unique_value = CAST(?1 AS TEXT))
-  AND j.state NOT IN ('ended', 'done', 'dead')
+  AND (j.state NOT IN ('ended', 'done', 'dead') OR j.key <> '' AND j.cancel = 0 AND 'dead' IN (j.state, j.outcome))
 `
 
 func (q *Queries) ListEndedTrackedJobs(ctx context.Context, p query.ListEndedTrackedJobsParams) ([]int64, error) {
@@ -103,7 +103,33 @@ func (s *Statements) ListEndedTrackedJobs(p query.ListEndedTrackedJobsParams) qu
 
 const listEndedTrackedJobs = `-- name: ListEndedTrackedJobs :many
 SELECT t.seq FROM "zqjobs_job_tracked" t WHERE t.seq > CAST(?1 AS INTEGER) AND (SELECT count(*) FROM "zqjobs_job" u WHERE u.seq = t.seq AND u.state NOT IN ('ended', 'done', 'dead')) = 0
+  AND (SELECT count(*) FROM "zqjobs_job_hold" o WHERE o.seq = t.seq AND (SELECT count(*) FROM "zqjobs_job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome)) AND d.unique_while <> '') = 1) = 0
 ORDER BY t.seq LIMIT ?2
+`
+
+// Returns the dead jobs that have one of some unique values, and hold their keys.
+// types: unique_values []string
+func (q *Queries) ListTrackedJobHolds(ctx context.Context, uniqueValues []string) ([]int64, error) {
+	var c struct {
+		Seq int64
+	}
+	columns := []any{&c.Seq}
+	return query.Many(ctx, q.conn, q.statements.ListTrackedJobHolds(uniqueValues), columns, func() int64 {
+		return c.Seq
+	})
+}
+
+func (s *Statements) ListTrackedJobHolds(uniqueValues []string) query.Statement {
+	return query.Bind(
+		s.listTrackedJobHolds, convert.TextsToText(uniqueValues),
+	)
+}
+
+const listTrackedJobHolds = `-- name: ListTrackedJobHolds :many
+SELECT t.seq FROM "zqjobs_job_tracked" t
+WHERE t.unique_value IN (SELECT v.value FROM json_each(CAST(?1 AS TEXT)) AS v) AND (SELECT count(*) FROM "zqjobs_job_hold" o WHERE o.seq = t.seq AND (SELECT count(*) FROM "zqjobs_job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome)) AND d.unique_while <> '') = 1) > 0
 `
 
 func (q *Queries) ListUntrackedJobs(ctx context.Context, queue string) ([]int64, error) {
@@ -123,6 +149,10 @@ func (s *Statements) ListUntrackedJobs(queue string) query.Statement {
 const listUntrackedJobs = `-- name: ListUntrackedJobs :many
 SELECT j.seq FROM "zqjobs_job" j WHERE j.queue = ?1 AND j.state IN ('ready', 'running', 'blocked') AND j.priority <= 4
   AND j.unique_while <> '' AND j.unique_key IS NULL AND (SELECT count(*) FROM "zqjobs_job_tracked" t WHERE t.seq = j.seq) = 0
+UNION ALL
+SELECT o.seq FROM "zqjobs_job_hold" o WHERE o.queue = ?1 AND (SELECT count(*) FROM "zqjobs_job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome)) AND d.unique_while <> '') = 1
+  AND (SELECT count(*) FROM "zqjobs_job_tracked" k WHERE k.seq = o.seq) = 0
 `
 
 func (q *Queries) ReadJobNote(ctx context.Context, seq int64) ([]*query.ReadJobNoteRow, error) {

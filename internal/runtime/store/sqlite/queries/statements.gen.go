@@ -49,6 +49,7 @@ type Statements struct {
 	countEventsWithoutRetention string
 	countFailure                string
 	countHandled                string
+	countJobHolds               string
 	countJobs                   string
 	countPurgeable              string
 	countRelaysAndShards        string
@@ -147,6 +148,8 @@ type Statements struct {
 	listShards                  string
 	listStartableJobs           string
 	listTenantJobHeads          string
+	listTrackedJobHolds         string
+	listUniqueJobHolds          string
 	listUnreachable             string
 	listUntrackedJobs           string
 	listWaitingMessages         string
@@ -261,6 +264,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		countEventsWithoutRetention: rename(countEventsWithoutRetention),
 		countFailure:                rename(countFailure),
 		countHandled:                rename(countHandled),
+		countJobHolds:               rename(countJobHolds),
 		countJobs:                   rename(countJobs),
 		countPurgeable:              rename(countPurgeable),
 		countRelaysAndShards:        rename(countRelaysAndShards),
@@ -359,6 +363,8 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		listShards:                  rename(listShards),
 		listStartableJobs:           rename(listStartableJobs),
 		listTenantJobHeads:          rename(listTenantJobHeads),
+		listTrackedJobHolds:         rename(listTrackedJobHolds),
+		listUniqueJobHolds:          rename(listUniqueJobHolds),
 		listUnreachable:             rename(listUnreachable),
 		listUntrackedJobs:           rename(listUntrackedJobs),
 		listWaitingMessages:         rename(listWaitingMessages),
