@@ -482,6 +482,7 @@ func supersededJobs(w *trial) {
 	})
 	w.command("jobs cancel --key d --state dead")
 	w.await("c2", "d2")
+	w.command("jobs discard --all")
 }
 
 // deadJobs has a job that dies and is replayed. Two more, one running and one waiting, are
