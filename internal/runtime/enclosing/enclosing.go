@@ -8,13 +8,15 @@
 //
 // A call from a background goroutine cannot be told from a synchronous one, so it joins too, and
 // Finish waits for it. A call that arrives after Finish waits for Settle. It may then begin its own
-// transaction only after a commit, because a handler that rolled back is retried.
+// transaction only after a commit, because a handler that rolled back is retried. The same holds
+// for Store.Transact, and for an enqueue in any other transaction.
 package enclosing
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"slices"
 	"sync"
@@ -28,6 +30,11 @@ var (
 	errStillRunning = errors.New("outbox: a function returned while a goroutine was using its " +
 		"transaction in Atomically")
 )
+
+// errGaveUp is the error of a call whose context ended while it waited for Settle.
+func errGaveUp(ctx context.Context) error {
+	return fmt.Errorf("outbox: wait for the enclosing commit: %w", ctx.Err())
+}
 
 // Handler describes the owner of a transaction. Only Store is required.
 type Handler struct {
@@ -52,7 +59,7 @@ type Tx struct {
 	raw       any           // the driver's transaction; nil while closed
 	changed   chan struct{} // see nextChange
 	lent      chan struct{} // set by Lend, and closed when Lend returns
-	busy      bool          // a joined call is running
+	inUse     any           // raw while a joined call is running, even after Finish
 	joined    bool
 	settled   bool
 	committed bool
@@ -163,7 +170,7 @@ func joinedHandler(ctx context.Context) *Handler {
 	}
 	s.tx.mu.Lock()
 	defer s.tx.mu.Unlock()
-	if !s.tx.busy && (s.tx.raw == nil || s.tx.outer == nil) {
+	if s.tx.inUse == nil && (s.tx.raw == nil || s.tx.outer == nil) {
 		return nil
 	}
 	return &s.handler

@@ -2,6 +2,7 @@ package enclosing
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"log/slog"
 	"strings"
@@ -151,4 +152,45 @@ func TestContextOfAFinishedCallMayNotBeginInsideItsHandler(t *testing.T) {
 	if err := CheckBegin(call.Ctx); err == nil {
 		t.Error("got no error, although the handler's transaction is open")
 	}
+}
+
+func TestSeparateCommitAwaitsTheOutcomeOfAnEndingTransaction(t *testing.T) {
+	enqueue := func(ctx context.Context) error { return CheckEnqueue(ctx, new(sql.Tx)) }
+	for _, check := range []func(context.Context) error{CheckBegin, enqueue} {
+		for committed, want := range map[bool]error{true: nil, false: errEnded} {
+			synctest.Test(t, func(t *testing.T) {
+				ctx, _ := open(t.Context())
+				tx, early := innermost(ctx).tx, make(chan error, 1)
+				_ = tx.Finish(ctx, nil)
+				go func() { early <- check(ctx) }()
+				synctest.Wait()
+				if len(early) > 0 {
+					t.Errorf("got %v before the outcome was known", <-early)
+					return
+				}
+
+				tx.Settle(committed)
+				if first, second := <-early, check(ctx); first != want || second != want {
+					t.Errorf("got %v and then %v, want %v", first, second, want)
+				}
+			})
+		}
+	}
+}
+
+func TestJoinedCallWithItsHandlersContextDoesNotWaitForItself(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tx, raw, store := new(Tx), new(sql.Tx), new(int)
+		tx.Open(raw)
+		ctx := tx.Context(t.Context(), Handler{Store: store})
+		call, _ := Join(ctx, store)
+		defer call.Leave()
+		go func() { _ = tx.Finish(ctx, nil) }()
+		synctest.Wait()
+
+		own, other, begin := CheckEnqueue(ctx, raw), CheckEnqueue(ctx, new(sql.Tx)), CheckBegin(ctx)
+		if own != nil || other == nil || begin == nil {
+			t.Errorf("got %v, %v and %v, want only the first to be nil", own, other, begin)
+		}
+	})
 }

@@ -11,13 +11,13 @@ import (
 func (t *Tx) Finish(ctx context.Context, err error) error {
 	t.mu.Lock()
 	t.raw = nil
-	for t.busy && ctx.Err() == nil {
+	for t.inUse != nil && ctx.Err() == nil {
 		changed := t.nextChange()
 		t.mu.Unlock()
 		await(ctx, changed)
 		t.mu.Lock()
 	}
-	running := t.busy
+	running := t.inUse != nil
 	t.mu.Unlock()
 	if running { // the owner must still recognise a shutdown or a timeout
 		t.Fail(fmt.Errorf("%w: %w", errStillRunning, ctx.Err()))
@@ -29,7 +29,7 @@ func (t *Tx) Finish(ctx context.Context, err error) error {
 // owner must roll back if Failure then returns an error, even if the result wraps err.
 func (t *Tx) Close(err error) error {
 	t.mu.Lock()
-	running := t.busy
+	running := t.inUse != nil
 	t.raw = nil
 	t.mu.Unlock()
 	if running { // half of that call's writes may be missing, or may still follow

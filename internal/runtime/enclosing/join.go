@@ -33,7 +33,7 @@ func Join(ctx context.Context, store any) (*Call, error) {
 		case e.wait == nil:
 			t = t.outer
 		case e.isLate && ctx.Err() != nil:
-			return nil, fmt.Errorf("outbox: wait for the enclosing commit: %w", ctx.Err())
+			return nil, errGaveUp(ctx)
 		case e.isLate: // the holder ends with the handler, whereas a copied *gin.Context does not
 			await(ctx, e.wait)
 		case holder.Err() != nil:
@@ -76,10 +76,10 @@ func (t *Tx) enter() entry {
 		return entry{wait: t.lent}
 	case t.failure != nil:
 		return entry{err: t.failure}
-	case t.busy:
+	case t.inUse != nil:
 		return entry{wait: t.nextChange()}
 	}
-	t.busy, t.joined = true, true
+	t.inUse, t.joined = t.raw, true
 	return entry{raw: t.raw}
 }
 
@@ -87,6 +87,6 @@ func (t *Tx) enter() entry {
 func (c *Call) Leave() {
 	c.outer.mu.Lock()
 	defer c.outer.mu.Unlock()
-	c.outer.busy = false
+	c.outer.inUse = nil
 	c.outer.notify()
 }

@@ -17,19 +17,20 @@ const SeparateEnqueue = "the call uses another transaction, which would commit o
 	"a retry would repeat it; use the transaction of Atomically, or of TransactSeparately if the " +
 	"separate commit is deliberate"
 
-// CheckBegin returns an error if ctx has an open transaction. A store calls it before it begins
-// any transaction for its user, except in TransactSeparately.
+// CheckBegin returns an error if ctx has a transaction that is open or has been rolled back. It
+// waits for the outcome of one that is ending. A store calls it before it begins any transaction
+// for its user, except in TransactSeparately.
 func CheckBegin(ctx context.Context) error {
 	for s := range scopes(ctx) {
 		if raw, encloses := s.tx.state(); raw != nil && encloses() {
 			return s.handler.refuse(separateBegin)
 		}
 	}
-	return nil
+	return awaitCommits(ctx)
 }
 
-// CheckEnqueue returns an error if ctx has an open transaction, and tx is known to be another one
-// that AllowSeparately has not allowed.
+// CheckEnqueue is CheckBegin for an enqueue in tx. It accepts a transaction that may be an open one
+// of ctx, or that AllowSeparately has allowed.
 func CheckEnqueue(ctx context.Context, tx any) error {
 	var inside *Handler
 	for s := range scopes(ctx) {
@@ -44,14 +45,48 @@ func CheckEnqueue(ctx context.Context, tx any) error {
 			inside = &s.handler
 		}
 	}
-	if inside == nil {
+	if !MayRefuse(ctx) {
 		return nil
 	}
 
 	if _, isAllowed := separate.Load(identityOf(tx)); isAllowed {
 		return nil
 	}
-	return inside.refuse(SeparateEnqueue)
+	if inside != nil {
+		return inside.refuse(SeparateEnqueue)
+	}
+	return awaitCommits(ctx)
+}
+
+// awaitCommits waits until the closed transactions of ctx are settled, and returns an error unless
+// they have all committed.
+func awaitCommits(ctx context.Context) error {
+	for s := range scopes(ctx) {
+		e := s.tx.outcome()
+		for ; e.wait != nil && ctx.Err() == nil; e = s.tx.outcome() {
+			await(ctx, e.wait)
+		}
+		if e.wait != nil {
+			return errGaveUp(ctx)
+		}
+		if e.err != nil {
+			return e.err
+		}
+	}
+	return nil
+}
+
+// outcome is enter for a call that does not join t. The zero value lets the call commit by itself.
+func (t *Tx) outcome() entry {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case t.committed, t.Intermittent:
+		return entry{}
+	case t.settled:
+		return entry{err: errEnded}
+	}
+	return entry{wait: t.nextChange(), isLate: true}
 }
 
 // separate holds the identities of the running transactions of TransactSeparately. The context
@@ -69,15 +104,21 @@ func AllowSeparately(tx any) (end func()) {
 	return func() { separate.Delete(identity) }
 }
 
-// state returns the driver's transaction, or nil if t is closed. The function reports whether the
-// calling goroutine is inside the transaction, which a job's other goroutines are not during Lend.
+// state returns the driver's transaction while t is open or a joined call is still using it, and
+// otherwise nil. The function reports whether the calling goroutine is inside the transaction,
+// which a job's other goroutines are not during Lend.
 func (t *Tx) state() (raw any, encloses func() bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.lent != nil {
 		return t.raw, insideLend
 	}
-	return t.raw, func() bool { return true }
+
+	raw = t.raw
+	if raw == nil && !t.settled { // Finish waits for that call, so the call must not wait in turn
+		raw = t.inUse
+	}
+	return raw, func() bool { return true }
 }
 
 // refuse returns the error for a separate commit. Tests learn of it even if the handler ignores it.
@@ -107,10 +148,11 @@ func identityOf(tx any) any {
 	return PgxConn(tx)
 }
 
-// IsOpen reports whether ctx has an open transaction.
-func IsOpen(ctx context.Context) bool {
+// MayRefuse reports whether CheckEnqueue may refuse a transaction, because ctx has one that has not
+// committed.
+func MayRefuse(ctx context.Context) bool {
 	for s := range scopes(ctx) {
-		if raw, _ := s.tx.state(); raw != nil {
+		if raw, _ := s.tx.state(); raw != nil || s.tx.outcome() != (entry{}) {
 			return true
 		}
 	}

@@ -53,7 +53,7 @@ func (s *Store) Atomically(
 	return enclosing.OwnError(err)
 }
 
-// Transact runs f in a new transaction, unless ctx has an open one.
+// Transact runs f in a new transaction, unless ctx has one that is open or was rolled back.
 func (s *Store) Transact(ctx context.Context, f func(tx any) error) error {
 	if err := checkBegin(ctx); err != nil {
 		return err
@@ -75,8 +75,8 @@ func (s *Store) TransactSeparately(
 	})
 }
 
-// checkBegin returns an error if ctx has an open transaction, whose rollback could not undo a
-// second one.
+// checkBegin returns an error if ctx has a transaction that has not committed, whose rollback could
+// not undo a second one.
 func checkBegin(ctx context.Context) error {
 	if err := enclosing.CheckBegin(ctx); err != nil {
 		return fmt.Errorf("outbox: begin: %w", err)

@@ -45,10 +45,10 @@ func embeddedTx(wrapper pgx.Tx) (inner any, embeds bool) {
 	return nil, false
 }
 
-// Queue adds the statement of an enqueue to a caller's batch. If ctx has an open transaction, the
-// batch fails unless it is sent in that transaction, or in one of TransactSeparately.
+// Queue adds the statement of an enqueue to a caller's batch. If ctx has a transaction that does
+// not commit first, the batch fails unless it is sent in that one, or in one of TransactSeparately.
 func Queue(ctx context.Context, batch *pgx.Batch, statement string, args []any) {
-	if enclosing.IsOpen(ctx) {
+	if enclosing.MayRefuse(ctx) {
 		args = append([]any{sameTransaction{ctx}}, args...)
 	}
 	batch.Queue(statement, args...)
