@@ -109,6 +109,7 @@ func racesTheRollback(w *world) {
 // commitsAfterItsBatch has a handler that fails once, which rolls back the others of its batch.
 func commitsAfterItsBatch(w *world) {
 	const messages = 6
+	earlier := w.count("inbox")
 	var mu sync.Mutex
 	var contexts []context.Context
 	consumer := w.batching(func(t tx) error {
@@ -133,5 +134,5 @@ func commitsAfterItsBatch(w *world) {
 	for _, late := range contexts {
 		_ = w.transact(late, w.record)
 	}
-	w.recorded(w.count("inbox"))
+	w.recorded(w.count("inbox") - earlier)
 }
