@@ -127,16 +127,23 @@ func (d *decoder) headers(n *source.Node) map[string]string {
 				WithHelp("use letters, digits and -; ce-… is reserved for CloudEvents, and %s "+
 					"for tracing",
 					strings.Join(traceHeaders, ", ")))
-		case len(value) > maxTopic || value != strings.TrimSpace(value) ||
-			strings.ContainsFunc(value, unicode.IsControl):
-			d.add(diag.New(diag.ValueRange, p.Value.Pos,
-				"a header value must be one line of at most %d bytes, without surrounding spaces",
-				maxTopic))
+		case !isHeaderValue(value):
+			d.add(badHeaderValue(p.Value.Pos))
 		default:
 			headers[name] = value
 		}
 	}
 	return headers
+}
+
+func isHeaderValue(text string) bool {
+	return len(text) <= maxTopic && text == strings.TrimSpace(text) &&
+		!strings.ContainsFunc(text, unicode.IsControl)
+}
+
+func badHeaderValue(at diag.Pos) diag.Diagnostic {
+	return diag.New(diag.ValueRange, at,
+		"a header value must be one line of at most %d bytes, without surrounding spaces", maxTopic)
 }
 
 var (

@@ -25,6 +25,8 @@ func (k *checker) resolveScope() {
 			d = d.WithHelp("did you mean %q?", near)
 		}
 		k.add(d)
+	case !isHeaderValue(first.text):
+		k.add(badHeaderValue(first.pos))
 	default:
 		k.Scope, k.FirstTenant = scope.text, first.text
 	}

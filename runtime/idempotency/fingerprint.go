@@ -6,6 +6,7 @@ import (
 	"compress/gzip"
 	"context"
 	"crypto/hmac"
+	"fmt"
 	"io"
 	"mime"
 	"mime/multipart"
@@ -14,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/keystore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/payload"
@@ -30,7 +32,11 @@ func (c *call) identify(ctx context.Context, r Request) (err error) {
 		return err
 	}
 	if header := c.store.Scope.Header; header != "" && !c.keyless {
-		c.secrets = c.forTenant(outbox.HeaderFromContext(ctx, header))
+		tenant := outbox.HeaderFromContext(ctx, header)
+		if err := propagation.Of(ctx).CheckNew(header, tenant); err != nil {
+			return fmt.Errorf("idempotency: %w", err)
+		}
+		c.secrets = c.forTenant(tenant)
 	}
 
 	if size > c.MaxRequestBytes {

@@ -102,7 +102,9 @@ func WithPriority(priority string) Option {
 }
 
 // WithHeader adds a header, which handlers and middleware read with Info.Header. Names are case
-// sensitive. Names and values may have outbox.MaxHeaderBytes in total.
+// sensitive. As for an event, the enqueue fails unless the name is valid in HTTP and does not start
+// with ce-, and the value is one line of valid UTF-8 without surrounding spaces. Names and values
+// may have outbox.MaxHeaderBytes in total.
 func WithHeader(name, value string) Option {
 	return func(o *options) {
 		if o.headers.Values == nil {
@@ -202,6 +204,12 @@ func (o options) draft(args Args) (*draft, error) {
 	if err != nil {
 		return nil, err
 	}
+	for name, value := range d.headers.Values {
+		if err := o.ofContext.CheckNew(name, value); err != nil {
+			return nil, d.invalid(err)
+		}
+	}
+
 	d.headers.Direct = !d.headers.Request && len(d.spec.Type.Answers) > 0
 	if d.job, err = d.encode(d.spec, args); err != nil {
 		return nil, d.invalid(err)

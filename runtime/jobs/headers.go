@@ -9,7 +9,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
 	"github.com/outboxgen/outboxgen/internal/runtime/propagation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -61,12 +60,10 @@ func decodeHeaders(text string) headers {
 	return h
 }
 
+// validate checks the priority, and the size of the values.
 func (h headers) validate() error {
 	size := 0
 	for name, value := range h.Values {
-		if name == "" || !eventstore.Storable(name) || !eventstore.Storable(value) {
-			return errors.New("a header needs a name, and must be valid UTF-8 without NUL")
-		}
 		size += len(name) + len(value)
 	}
 	if size > outbox.MaxHeaderBytes {

@@ -121,19 +121,9 @@ func warnOfReserved(ctx context.Context, headers map[string]string) {
 	}
 }
 
-// checkHeader allows what every broker's headers can carry: a name that is a token (RFC 9110,
-// 5.6.2), a value on one line.
+// checkHeader adds the form of a traceparent to the rule for all headers.
 func checkHeader(name, value string) error {
-	if strings.HasPrefix(strings.ToLower(name), "ce-") {
-		return fmt.Errorf("header %q: names that start with ce- are reserved for CloudEvents", name)
-	}
-	if name == "" || strings.ContainsFunc(name, func(r rune) bool {
-		return r <= ' ' || r > '~' || strings.ContainsRune(`"(),/:;<=>?@[\]{}`, r)
-	}) {
-		return fmt.Errorf("header %q: a name consists of letters, digits and !#$%%&'*+-.^_`|~",
-			name)
-	}
-	if err := propagation.CheckValue(name, value); err != nil {
+	if err := propagation.CheckHeader(name, value); err != nil {
 		return err
 	}
 	if name == eventstore.HeaderTraceparent && !isTraceparent(value) {

@@ -43,7 +43,9 @@ func withContextHeaders(
 	if t.Propagate == "" {
 		return given, nil
 	}
-	return propagation.Add(given, propagation.Of(ctx), strings.Fields(t.Propagate))
+	ofContext := propagation.Of(ctx)
+	all, err := propagation.Add(given, ofContext, strings.Fields(t.Propagate))
+	return ofContext.ForBrokers(all), err
 }
 
 // nameLargest adds the largest header to an error about the size of headers. It does so only if ctx

@@ -60,5 +60,5 @@ func (p Propagated) Parse(text string) (storage.Header, error) {
 	case !slices.Contains(p, h.Name) || h.Value == "":
 		return h, fmt.Errorf("expected NAME=VALUE, where NAME is one of %v", p)
 	}
-	return h, propagation.CheckValue(h.Name, h.Value)
+	return h, propagation.CheckHeader(h.Name, h.Value)
 }

@@ -50,7 +50,7 @@ func (t Tenants) Filter(tenant string) (storage.Header, error) {
 		return storage.Header{}, errors.New("the catalogue has no scope, so nothing has a tenant")
 	}
 	h := storage.Header{Name: t.scope.Header, Value: tenant}
-	return h, propagation.CheckValue(h.Name, h.Value)
+	return h, propagation.CheckHeader(h.Name, h.Value)
 }
 
 // Among returns the distinct tenants of some rows that were selected by key, in the rows' order.

@@ -9,10 +9,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"strings"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
 type key struct{}
@@ -64,7 +62,8 @@ func Without(ctx context.Context) context.Context { return Only(ctx, nil, nil) }
 const maxValueBytes = 1024
 
 // Add returns the headers of a new event or job: those given as options, and any further named ones
-// of a context. It does not modify given. Its error names a header, but not its value.
+// of a context. It does not modify given. Its error names a header, but not its value. The caller
+// must still check the headers; see CheckHeader.
 //
 // The limit on a value's size applies where the value is first enqueued. An inherited value is
 // passed on as it is, because refusing it would fail every run of the handler.
@@ -75,14 +74,11 @@ func Add(given map[string]string, ofContext Headers, names []string) (map[string
 		if !isGiven {
 			value = ofContext.values[name]
 		}
-		if len(value) > maxValueBytes && value != ofContext.inherited[name] {
+		if len(value) > maxValueBytes && !ofContext.isInherited(name, value) {
 			return nil, fmt.Errorf("header %q: the value exceeds %d bytes", name, maxValueBytes)
 		}
 		if isGiven || value == "" {
 			continue
-		}
-		if err := CheckValue(name, value); err != nil {
-			return nil, err
 		}
 
 		if len(all) == len(given) {
@@ -92,17 +88,6 @@ func Add(given map[string]string, ofContext Headers, names []string) (map[string
 		all[name] = value
 	}
 	return all, nil
-}
-
-// CheckValue returns an error unless every broker can carry a header's value.
-func CheckValue(name, value string) error {
-	if !eventstore.Storable(value) || strings.ContainsAny(value, "\r\n") ||
-		strings.TrimSpace(value) != value {
-		return fmt.Errorf(
-			"header %q: the value must be one line of valid UTF-8 without surrounding spaces", name,
-		)
-	}
-	return nil
 }
 
 // Largest returns the name of the header with the longest value, for an error about their size.

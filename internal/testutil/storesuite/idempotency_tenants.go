@@ -95,6 +95,10 @@ func (s *keySuite[Tx]) testTenants() {
 		s.expect(asTenant("west", s.store), false, nil)
 		s.expect(asTenant("south", s.store), false, idempotency.ErrMismatch)
 	}
+
+	if _, err := s.do(asTenant("north ", s.store), s.request, nil); err == nil {
+		s.Error("got no error for a tenant that no event or job could carry")
+	}
 	s.rows(8, 8+2) // each of the two keys has one copy
 }
 
