@@ -93,6 +93,7 @@ var locked = map[string][]string{
 	"postgresql/outbox_2": {"outbox", "outbox_dead"},
 	"postgresql/outbox_3": {"outbox", "outbox_dead"},
 	"postgresql/outbox_4": {"outbox_relay", "outbox_dead"},
+	"postgresql/outbox_7": {"outbox", "outbox_dead"},
 	"postgresql/bridge_1": {
 		"outbox", "outbox_relay", "outbox_dead", "outbox_sent", "outbox_status",
 	},

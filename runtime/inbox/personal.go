@@ -2,8 +2,10 @@ package inbox
 
 import (
 	"context"
+	"errors"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
+	"github.com/outboxgen/outboxgen/internal/runtime/external"
 	"github.com/outboxgen/outboxgen/internal/runtime/received"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
@@ -20,6 +22,8 @@ func init() {
 	for n := 1; n <= received.MaxStarts; n++ {
 		scrub.Constant(received.FormatReplay(n))
 	}
+	scrub.Reserve(ErrUnknownVersion, ErrUnknownEvent, ErrInterrupted, external.ErrUnreadable,
+		errors.New(received.ReplayText))
 }
 
 // cleanSet is waiting.Clean for an error that concerns all members.

@@ -13,6 +13,8 @@ func init() {
 		errTxTooLong.Error(), errNoResult.Error(), errGoexit.Error(), ErrCancelled.Error(),
 		jobrows.DeathFailedText,
 		ErrLeaseLost.Error(), ErrShutdown.Error())
+	scrub.Reserve(errors.New(expiredText), errors.New(dyingText),
+		errors.New(jobrows.DeathFailedText))
 }
 
 func sourceOf(t *Type, args []byte) scrub.Source {

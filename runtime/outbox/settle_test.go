@@ -65,6 +65,7 @@ func storeDiscarded(p *eventstore.SettleParams, e *ledger.Event) {
 func wantedLetter(e *ledger.Event) eventstore.DeadLetterMove {
 	return eventstore.DeadLetterMove{
 		Position: e.Position, Attempts: e.Attempts, Error: storedError(e),
+		ErrorClass: eventstore.ErrorOther,
 	}
 }
 
@@ -74,6 +75,7 @@ func storeRetry(refund int32) func(*eventstore.SettleParams, *ledger.Event) {
 		p.Retries = append(p.Retries, eventstore.Retry{
 			Position: e.Position, Attempts: e.Attempts - refund, Interrupted: e.Interrupted,
 			Delay: e.Delay, Error: storedError(e),
+			ErrorClass: eventstore.ErrorOther,
 		})
 	}
 }

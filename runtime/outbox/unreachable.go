@@ -3,7 +3,7 @@ package outbox
 import (
 	"context"
 	"errors"
-	"slices"
+	"maps"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
@@ -13,25 +13,27 @@ import (
 // unreachable tells operators which topics the relay cannot reach, through the database.
 type unreachable struct {
 	*sessionState
-	reported []string // the topics that the database has
+	reported map[string]eventstore.ErrorClass // by topic, as the database has them
 }
 
-// report stores the unreachable topics, for the status command, if they have changed.
+// report stores the unreachable topics, for the status command, if they or the classes of
+// their errors have changed.
 func (u *unreachable) report(ctx context.Context) {
 	p := eventstore.ReportUnreachableParams{Relay: u.id}
-	var names []string
+	classes := map[string]eventstore.ErrorClass{}
 	var errs []error
 	for _, t := range u.ledger.OpenTopics() {
 		errs = append(errs, t.Err)
-		names = append(names, t.Name)
+		classes[t.Name] = topicErrorClass(t.Err)
 		p.Topics = append(p.Topics, eventstore.UnreachableTopic{
 			Topic: t.Name, For: time.Since(t.Since), Error: eventstore.ErrorText(t.Err),
+			ErrorClass: classes[t.Name],
 		})
 	}
 	if report := env.From(ctx).OnUnreachable; report != nil {
 		report(u.identity.Name, errors.Join(errs...))
 	}
-	if slices.Equal(names, u.reported) {
+	if maps.Equal(classes, u.reported) {
 		return
 	}
 	err := bounded(ctx, u.store, u.config.Lease/3, func(ctx context.Context) error {
@@ -39,7 +41,7 @@ func (u *unreachable) report(ctx context.Context) {
 		return err
 	})
 	if err == nil {
-		u.reported = names
+		u.reported = classes
 	}
 	u.health.report(ctx, reporting, err)
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/external"
+	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/registry/internal/convert"
 	"github.com/outboxgen/outboxgen/runtime/transport"
@@ -124,7 +125,8 @@ func (c *plainCodec) encode(m *outbox.Message) ([]byte, error) {
 	}
 	body, err := e.record.AppendAll(make([]byte, 0, len(payload)), payload)
 	if convert.LacksMember(err) {
-		return nil, held(fmt.Errorf("it needs a release with a newer schema.definition: %w", err))
+		return nil, held(
+			fmt.Errorf("%w with a newer schema.definition: %w", relayed.ErrNeedsRelease, err))
 	}
 	return bytes.TrimPrefix(body, e.record.Indexes), outbox.Permanent(err)
 }

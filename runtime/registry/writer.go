@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/internal/shape"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/registry/internal/convert"
@@ -18,7 +19,7 @@ const (
 	heldRetry   = 30 * time.Second // while no version fits
 )
 
-var errUnknownEvent = errors.New("it needs a release that has the event's recorded schema")
+var errUnknownEvent = fmt.Errorf("%w that has the event's recorded schema", relayed.ErrNeedsRelease)
 
 // held marks the error of an event that waits for a schema or a release.
 func held(err error) error { return outbox.RetryAfter(outbox.Held(err), heldRetry) }
@@ -127,8 +128,8 @@ func (c *Codec) encodeWithOther(
 			// This release cannot always pack a union that it does not know.
 			mayFit := err == nil || w.packing != nil && convert.LacksMember(refusal)
 			if mayFit && w.version > usual.version {
-				err = fmt.Errorf("it needs a release whose schema.definition is version %d of %s",
-					w.version, key.Subject)
+				err = fmt.Errorf("%w whose schema.definition is version %d of %s",
+					relayed.ErrNeedsRelease, w.version, key.Subject)
 				return nil, held(err)
 			}
 		case err != nil:

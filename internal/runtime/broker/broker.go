@@ -94,6 +94,10 @@ func MarkCredentials(err error, loginRejected bool) error {
 	return err
 }
 
+// TooLarge marks the refusal of an event that exceeds a limit of the broker, so that the status
+// command can name the remedy.
+func TooLarge(err error) error { return relayed.Mark(err, relayed.ErrTooLarge) }
+
 // CertificateError describes err if either side of a TLS connection rejected a certificate, and
 // otherwise returns nil.
 func CertificateError(err error) error {

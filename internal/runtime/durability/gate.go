@@ -16,8 +16,7 @@ import (
 	"time"
 )
 
-// ErrHeld is wrapped by the error of a topic that has such a setting. Its text is stored, and the
-// status command looks for it.
+// ErrHeld is wrapped by the error of a topic that has such a setting.
 var ErrHeld = errors.New("events stay in the outbox, because the broker would lose them")
 
 const (

@@ -109,7 +109,7 @@ func (r *Reader) canRepeat(dead *outbox.Message, o *received.Original) bool {
 // body in place of its payload. Only its error shows that.
 func HoldsBody(dead *outbox.Message, failure string) bool {
 	return dead.Received == nil && (dead.Type == external.Untyped ||
-		strings.Contains(failure, external.ErrUnreadable.Error()+": body"))
+		strings.HasPrefix(failure, external.ErrUnreadable.Error()+": body"))
 }
 
 // RereadBody is Reread for a message for which HoldsBody is true. Its attributes are lost, so a

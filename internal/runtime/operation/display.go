@@ -111,7 +111,8 @@ func Age(d time.Duration) string {
 
 // HasUnknownVersion reports whether the release that last tried d did not handle d's version.
 func HasUnknownVersion(d *inboxstore.DeadMessage) bool {
-	return strings.Contains(d.Error, inbox.ErrUnknownVersion.Error())
+	return strings.HasPrefix(d.Error, inbox.ErrUnknownVersion.Error()) ||
+		strings.HasPrefix(d.Error, inbox.ErrUnknownEvent.Error())
 }
 
 // IsReplaying reports whether d's replay has been requested or is under way.

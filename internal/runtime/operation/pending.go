@@ -127,6 +127,7 @@ func movesByShard(
 			moves[e.Shard] = append(moves[e.Shard],
 				eventstore.DeadLetterMove{
 					Position: e.Position, Attempts: e.Attempts, Error: e.Error,
+					ErrorClass: e.ErrorClass,
 				})
 		}
 	})

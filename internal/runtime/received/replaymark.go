@@ -11,6 +11,8 @@ import (
 const (
 	// ReplayText starts every mark. It is a stored format, which older releases search for.
 	ReplayText = "the replay has begun and not ended: perhaps the process ended"
+	// LastReplayText separates a first error that has to be kept from that of the last replay.
+	LastReplayText = "; in the last replay: "
 	// MaxStarts limits the crashes that one request to replay a message can cause.
 	MaxStarts = 3
 )
@@ -30,9 +32,12 @@ type ReplayMark struct {
 
 // ParseReplay returns the mark in a dead message's error, or the zero Mark.
 func ParseReplay(stored string) ReplayMark {
-	m := ReplayMark{Begun: strings.Contains(stored, ReplayText)}
+	if _, last, found := strings.Cut(stored, LastReplayText); found {
+		stored = last
+	}
+	m := ReplayMark{Begun: strings.HasPrefix(stored, ReplayText)}
 	for n := 1; m.Begun && n <= MaxStarts; n++ {
-		if strings.HasSuffix(stored, FormatReplay(n)) {
+		if stored == FormatReplay(n) {
 			m.Starts = n
 		}
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // HoldingText is part of the stored error of a row that a blocking consumer has not accepted. The
-// status command recognises it.
+// status command of release 0.9 looks for it.
 const HoldingText = "a consumer blocks the key until the event succeeds"
 
 // Policy is what the consumers that refused an event have declared about its retries. Without a

@@ -18,8 +18,17 @@ var ErrConsumerFailed = errors.New("a consumer failed on the event")
 var ErrPaused = errors.New("the consumer is paused")
 
 // ErrDatabase reports that a topic is unreachable because a consumer in this process got no
-// transaction. The status command recognises the stored text.
+// transaction.
 var ErrDatabase = errors.New("a consumer cannot use its database")
+
+// ErrWaited reports that an event only had to wait for its consumers' capacity.
+var ErrWaited = errors.New("the consumers were busy")
+
+// ErrNeedsRelease reports that only the codec of another release can encode an event.
+var ErrNeedsRelease = errors.New("it needs a release")
+
+// ErrTooLarge reports that an event exceeds a limit of its broker.
+var ErrTooLarge = errors.New("the event is too large")
 
 // Mark returns an error with the text of err that also matches mark.
 func Mark(err, mark error) error { return &marked{err, mark} }

@@ -20,7 +20,7 @@ func Stored(ctx context.Context, err error, subject Source) string {
 
 // Marked is Stored for a result of Error.
 func Marked(err error, subject Source) string {
-	text := Unmarked(eventstore.ErrorText(errors.New(textOf(err))))
+	text := Unmarked(eventstore.ErrorText(errors.New(unreservedText(err))))
 	if subject.MayBePersonal() && !isConstant(text) && IsComplete(err, subject) {
 		return text + mark
 	}

@@ -40,7 +40,7 @@ func (r *Reader) HoldsKey(e *eventstore.EventStatus) bool {
 		return e.Blocking
 	}
 	isWaiting := !e.NextAt.IsZero() || isRefused(e)
-	return r.isOrdered(e) && isWaiting && !attemptBegun.MatchString(e.Error)
+	return r.isOrdered(e) && isWaiting && e.ErrorClass != eventstore.ErrorBegun
 }
 
 // IsFailing reports whether an event holds its key because of a failure. The events of other topics

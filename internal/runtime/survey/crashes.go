@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
@@ -24,8 +25,12 @@ func (c *Consumer) readSuspects(ctx context.Context, store consumerstore.Store) 
 		Consumer: c.Name, State: inboxstore.StateWaiting, Error: inbox.ErrInterrupted.Error(),
 	}
 	r, err := store.ListDeadMessages(ctx,
-		inboxstore.ListDeadMessagesParams{Filter: f, Limit: maxSuspects})
-	c.suspects = r.Messages
+		inboxstore.ListDeadMessagesParams{Filter: f, Limit: maxBlockers})
+	for _, d := range r.Messages { // the filter also finds a handler's error that quotes the text
+		if strings.HasPrefix(d.Error, f.Error) && len(c.suspects) < maxSuspects {
+			c.suspects = append(c.suspects, d)
+		}
+	}
 	return err
 }
 

@@ -2,16 +2,12 @@ package survey
 
 import (
 	"context"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/census"
-	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
-	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -101,32 +97,23 @@ func markRetrying(ctx context.Context, store *parts.Store, counts []EventCount) 
 	return err
 }
 
-// attemptBegun matches the text that a relay stores as an event's error when it counts an attempt
-// in advance, as it does for each event that a vanished relay may have had in flight.
-var attemptBegun = regexp.MustCompile(`attempt \d+ began and has not ended`)
-
 // needsRelease reports whether a relay holds an event because its codec lacks the event's schema.
-// The text is that of the codec in runtime/registry, in all of its releases.
 func needsRelease(e *eventstore.EventStatus) bool {
-	return strings.Contains(e.Error, ": it needs a release ")
+	return e.ErrorClass == eventstore.ErrorNeedsRelease
 }
 
-// isRefused reports whether a pending event has failed, even if its retry is already running. An
-// event that has only waited for its consumers' capacity, as in a burst, has not failed.
+// isRefused reports whether a pending event has failed, even if its retry is already running.
 func isRefused(e *eventstore.EventStatus) bool {
-	if attemptBegun.MatchString(e.Error) {
+	if e.ErrorClass == eventstore.ErrorBegun {
 		return false
 	}
-	waits := strings.Count(e.Error, delivery.ErrNotStarted.Error()) +
-		strings.Count(e.Error, delivery.ErrDelayed.Error())
-	onlyWaited := waits > 0 && waits >= strings.Count(e.Error, "inbox: consumer ")
-	return e.Attempts > 0 || e.Error != "" && !onlyWaited
+	return e.Attempts > 0 || e.Error != "" && e.ErrorClass != eventstore.ErrorWaited
 }
 
 // wasAnswered reports whether a failed event is known to have been refused. An outage uses no
-// attempt. Nor does an error from outbox.Doubtful, which is recognised by its advice.
+// attempt, and a doubtful refusal may use none either.
 func wasAnswered(e *eventstore.EventStatus) bool {
-	return e.Attempts > 0 || strings.Contains(e.Error, "give up on it with events park")
+	return e.Attempts > 0 || e.ErrorClass == eventstore.ErrorDoubtful
 }
 
 // countHeldKeys corrects the counts of pending events. A store counts as holding every ordered
@@ -182,11 +169,11 @@ func (r *Reader) countHeldKeys(
 				c.refusedKey = key
 			}
 
-			isParked := strings.Contains(e.Error, relayed.BlockedText)
+			isParked := e.ErrorClass == eventstore.ErrorBlocked
 			if isParked {
 				c.parked++
 			}
-			if isParked || strings.Contains(e.Error, relayed.HoldingText) {
+			if isParked || e.ErrorClass == eventstore.ErrorHolding {
 				c.Blocked.add(key)
 			}
 		}

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/durability"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
@@ -24,9 +23,10 @@ type Topic struct {
 	Totals
 	NoRelay, Unreachable bool
 
-	refusal   string // why it is unreachable
+	outage    eventstore.UnreachableTopic
 	firstDead outbox.ID
-	deadError string
+	deadError string                // of the first dead letter
+	deadClass eventstore.ErrorClass // of deadError
 
 	heldByDead BlockedKeys
 	// isWaitExplained reports that some events wait for earlier ones, as do all the old events that
@@ -82,7 +82,7 @@ func (t *Totals) Add(e EventCount, now time.Time) {
 func (s *Survey) sumTopics() (all []Topic) {
 	topics := map[string]Topic{}
 	for _, u := range s.Unreachable {
-		topics[u.Topic] = Topic{Unreachable: true, refusal: u.Error}
+		topics[u.Topic] = Topic{Unreachable: true, outage: u}
 	}
 	for _, e := range s.Events {
 		t := topics[e.Topic]
@@ -112,36 +112,22 @@ func (r *Reader) readDeadLetters(ctx context.Context, s *Survey) error {
 			return err
 		}
 		for _, e := range first {
-			s.Topics[i].firstDead = e.ID
+			s.Topics[i].firstDead, s.Topics[i].deadClass = e.ID, e.ErrorClass
 			s.Topics[i].deadError = operation.MessageError(e.TypeName(), e.Error, false)
 		}
 	}
 	return r.explainWaits(ctx, s, held)
 }
 
-// tooLarge matches the brokers' errors for an event that a replay alone cannot repair.
-var tooLarge = regexp.MustCompile(
-	`(?i)too.large|larger than|maximum payload|size (limit|exceeds)|message has \d+ bytes`)
-
-// noRoom matches the errors with which NATS, RabbitMQ, Redis and Kafka refuse writes when full.
-var noRoom = regexp.MustCompile(`(?i)insufficient (\w+ )?resources|resource limits exceeded|` +
-	`maximum (bytes|messages)( per subject)? exceeded|no space left|resource alarm|` +
-	`OOM command|KAFKA_STORAGE_ERROR`)
-
-// IsBrokerFull reports whether the stored error of an unreachable topic means a lack of room.
-func IsBrokerFull(text string) bool { return noRoom.MatchString(text) && !lacksDatabase(text) }
-
-func lacksDatabase(text string) bool { return strings.Contains(text, relayed.ErrDatabase.Error()) }
-
 // describeRefusal returns the reason of the problem of an unreachable topic. The broker may well
 // be answering, as it does if the topic is missing.
-func describeRefusal(text string) string {
-	switch {
-	case lacksDatabase(text):
+func describeRefusal(class eventstore.ErrorClass) string {
+	switch class {
+	case eventstore.ErrorDatabase:
 		return relayed.ErrDatabase.Error()
-	case strings.Contains(text, durability.ErrHeld.Error()):
+	case eventstore.ErrorNotDurable:
 		return "it is held until the broker can keep its events"
-	case IsBrokerFull(text):
+	case eventstore.ErrorFull:
 		return "the broker is full; give it more room, or limit the age of its messages"
 	}
 	return "the relay cannot publish to it"
@@ -165,8 +151,8 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 	case t.NoRelay:
 		add("no relay publishes it", "relay", "pending", true)
 	case t.Unreachable:
-		add(describeRefusal(t.refusal), "verify", "pending", true)
-		all[0].Error = t.refusal
+		add(describeRefusal(t.outage.ErrorClass), "verify", "pending", true)
+		all[0].Error = t.outage.Error
 	case t.Refused > 0 && t.Refused == t.parked:
 		// A retry of these events would be refused again. The consumer's problem has the remedy.
 	case t.Refused > 0:
@@ -207,7 +193,7 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 		add(fmt.Sprint("dead letters: ", t.Dead), "dead replay"+topic, "dead", false)
 		p := &all[len(all)-1]
 		p.Error = t.deadError
-		if tooLarge.MatchString(p.Error) {
+		if t.deadClass == eventstore.ErrorTooLarge {
 			p.Reason += "; the first is too large, so raise the broker's limit or use dead edit"
 			p.Command = "dead show " + t.firstDead.String()
 		}

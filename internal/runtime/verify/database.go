@@ -147,7 +147,7 @@ func (c Checker) Publishing(ctx context.Context) {
 	for _, t := range s.Topics {
 		i := slices.IndexFunc(s.Unreachable,
 			func(u eventstore.UnreachableTopic) bool { return u.Topic == t.Name })
-		if i >= 0 && survey.IsBrokerFull(s.Unreachable[i].Error) {
+		if i >= 0 && s.Unreachable[i].ErrorClass == eventstore.ErrorFull {
 			c.Report("publishing", fmt.Sprintf("the broker has no room for the events of topic "+
 				"%s: %s", t.Name, s.Unreachable[i].Error))
 		} else if i >= 0 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -74,6 +75,8 @@ func isolate(
 		case len(again) == 0:
 		case len(messages) > 1:
 			groups = slices.AppendSeq(groups, slices.Chunk(again, (len(again)+1)/2))
+		case isAny(errs[again[0]], tooLarge):
+			errs[again[0]] = outbox.Permanent(broker.TooLarge(errs[again[0]]))
 		case isAny(errs[again[0]], permanent):
 			errs[again[0]] = outbox.Permanent(errs[again[0]])
 		}

@@ -18,8 +18,8 @@ import (
 // validates schemas can find every record invalid.
 var tooLarge = []error{kerr.MessageTooLarge, kerr.RecordListTooLarge}
 
-// permanent are refusals that no retry mends.
-var permanent = append([]error{kerr.InvalidRecord, kerr.InvalidTopicException}, tooLarge...)
+// permanent are the other refusals that no retry mends.
+var permanent = []error{kerr.InvalidRecord, kerr.InvalidTopicException}
 
 // unavailable are errors of brokers that would meet any message, beside those that Kafka declares
 // as retriable.

@@ -33,10 +33,8 @@ var unreachable = []error{
 	context.DeadlineExceeded, // of the client's own, if ctx has none
 }
 
-// permanent are those that no retry mends.
-var permanent = []error{
-	nats.ErrMaxPayload, nats.ErrBadSubject, nats.ErrBadHeaderMsg, jetstream.ErrInvalidSubject,
-}
+// permanent are those that no retry mends, apart from a message's size.
+var permanent = []error{nats.ErrBadSubject, nats.ErrBadHeaderMsg, jetstream.ErrInvalidSubject}
 
 const codeMessageTooLarge jetstream.ErrorCode = 10054
 
@@ -77,7 +75,9 @@ func classify(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return err
-	case isAny(err, permanent), tooLarge:
+	case tooLarge, errors.Is(err, nats.ErrMaxPayload):
+		return outbox.Permanent(broker.TooLarge(err))
+	case isAny(err, permanent):
 		return outbox.Permanent(err)
 	case isAny(err, unreachable), errors.As(err, &network), slices.Contains(unavailable, code):
 		return outbox.Unreachable(err)

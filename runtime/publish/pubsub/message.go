@@ -10,6 +10,7 @@ import (
 	"cloud.google.com/go/pubsub/v2/apiv1/pubsubpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -69,7 +70,8 @@ func checkLimits(m *pubsubpb.PubsubMessage) error {
 		}
 	}
 	if size := proto.Size(m); size > maxMessageSize {
-		return fmt.Errorf("the message has %d bytes, but Pub/Sub allows %d", size, maxMessageSize)
+		return broker.TooLarge(
+			fmt.Errorf("the message has %d bytes, but Pub/Sub allows %d", size, maxMessageSize))
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	"github.com/outboxgen/outboxgen/internal/runtime/broker/codecs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/transport"
@@ -169,7 +170,7 @@ func classify(ctx context.Context, err error) error {
 	case !hasCode(err, amqp.PreconditionFailed):
 		return outbox.Unreachable(err)
 	case strings.Contains(err.Error(), "message size"):
-		return outbox.Permanent(err)
+		return outbox.Permanent(broker.TooLarge(err))
 	default: // the server's text may quote a header's value
 		return outbox.Doubtful(
 			errors.New("the server refused the message (PRECONDITION_FAILED); see its log"))

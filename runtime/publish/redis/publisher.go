@@ -12,6 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	"github.com/outboxgen/outboxgen/internal/runtime/broker/codecs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -116,8 +117,8 @@ func (p *publisher) prepare(ctx context.Context, m *outbox.Message) ([]any, erro
 		if limit, err := p.bodyLimit(ctx, m.Topic); err != nil {
 			return nil, asOutage(ctx, m.Topic, err)
 		} else if size > limit {
-			return nil, outbox.Permanent(fmt.Errorf("outboxredis: the body has %d bytes, and "+
-				"the limit is %d", size, limit))
+			err = fmt.Errorf("outboxredis: the body has %d bytes, and the limit is %d", size, limit)
+			return nil, outbox.Permanent(broker.TooLarge(err))
 		}
 	}
 	return append([]any{"xadd", m.Topic, "*"}, fields...), nil

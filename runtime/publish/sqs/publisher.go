@@ -118,8 +118,8 @@ func pack(messages []*outgoing, maxBytes int) (requests [][]*outgoing) {
 	for _, o := range messages {
 		switch last, size := len(requests)-1, o.size(); {
 		case size > maxBytes:
-			o.err = outbox.Permanent(fmt.Errorf(
-				"the message has %d bytes, but MaximumMessageSize is %d", size, maxBytes))
+			o.err = outbox.Permanent(broker.TooLarge(fmt.Errorf(
+				"the message has %d bytes, but MaximumMessageSize is %d", size, maxBytes)))
 		case size > room || len(requests[last]) == maxEntries:
 			requests, room = append(requests, []*outgoing{o}), maxBytes-size
 		default:

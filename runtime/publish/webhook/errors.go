@@ -84,7 +84,7 @@ func (p *Publisher) judge(e *endpoint, r *http.Response) error {
 	}
 	switch reason := r.Header.Get(headerWait); {
 	case r.StatusCode == http.StatusRequestEntityTooLarge:
-		return outbox.Permanent(err)
+		return outbox.Permanent(broker.TooLarge(err))
 	case isOutage(r.StatusCode) && reason == "":
 		if resume := time.Now().Add(delay); delay > 0 {
 			e.resume.Store(&resume)

@@ -144,7 +144,7 @@ func (w *world) arguments() map[string]any {
 		"OwnedShards": shards, "OwnedFences": fences, "MaxBytes": int64(1 << 20), "Afters": zeros,
 		"Limits": limits, "Known": seqs,
 		"Keys": keys, "Froms": firsts, "Tos": lasts, "Seqs": seqs, "Ids": ids, "Attempts": attempts,
-		"Interrupted": no, "DelaysUs": delays, "Errors": texts,
+		"Interrupted": no, "DelaysUs": delays, "Errors": texts, "ErrorClasses": texts,
 		"Consumer": "witness", "EventID": some, "Service": "outboxgen/conformance",
 		"Channel": "outbox", "Message": "",
 		"InsertRelay.Relay": some, // a relay that has not joined

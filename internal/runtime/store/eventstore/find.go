@@ -25,10 +25,11 @@ type EventStatus struct {
 	State State
 	// At is when a dead letter died, when a delayed event is due, when a published event was
 	// published, and when a pending event was enqueued.
-	At       time.Time
-	Attempts int32
-	Error    string // of the last attempt
-	Replays  int32  // how many times it was a dead letter and was replayed
+	At         time.Time
+	Attempts   int32
+	Error      string // of the last attempt
+	ErrorClass ErrorClass
+	Replays    int32 // how many times it was a dead letter and was replayed
 	// NextAt is the earliest time of the next attempt, or zero.
 	NextAt time.Time
 	// Blocking reports whether the event is a dead letter that blocks its key.

@@ -34,13 +34,15 @@ type Retry struct {
 	Interrupted bool  // counted before the attempt, whose result is unknown
 	Delay       time.Duration
 	Error       string
+	ErrorClass  ErrorClass
 }
 
 // DeadLetterMove turns an event into a dead letter.
 type DeadLetterMove struct {
 	storage.Position
-	Attempts int32
-	Error    string
+	Attempts   int32
+	Error      string
+	ErrorClass ErrorClass
 }
 
 // SettleResult holds the number of events changed from each list. A shortfall means that another

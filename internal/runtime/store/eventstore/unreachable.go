@@ -14,6 +14,8 @@ type UnreachableTopic struct {
 	Topic string        `json:"topic"`
 	For   time.Duration `json:"for"` // how long it has been unreachable
 	Error string        `json:"error"`
+	// ErrorClass needs no checksum, because a relay replaces its whole report.
+	ErrorClass ErrorClass `json:"error_class,omitzero"`
 }
 
 // ReportUnreachableParams are the parameters of Relay.ReportUnreachable.
@@ -48,6 +50,9 @@ func (r *ListUnreachableResult) Add(relay storage.ID, text string, ago time.Dura
 	}
 	for _, t := range topics {
 		t.Relay, t.For = relay, t.For+ago
+		if t.ErrorClass == "" {
+			t.ErrorClass = inferTopicClass(t.Error)
+		}
 		r.Topics = append(r.Topics, t)
 	}
 	return nil

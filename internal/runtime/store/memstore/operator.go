@@ -17,12 +17,13 @@ import (
 // memLetter is a dead letter that has left the outbox.
 type memLetter struct {
 	storage.DeadLetter
+	class  eventstore.ErrorClass
 	policy eventstore.Policy
 }
 
 // moved returns the row as a dead letter with the seq at which it was first enqueued.
 func (r *memRow) moved() memLetter {
-	d := memLetter{r.letter(), r.Policy}
+	d := memLetter{r.letter(), r.class, r.Policy}
 	d.Seq = cmp.Or(r.origin, r.Seq)
 	return d
 }
@@ -61,7 +62,7 @@ func (d *memLetter) isLater(old *memLetter) bool {
 func (r *memRow) status(state eventstore.State) eventstore.EventStatus {
 	e := eventstore.EventStatus{
 		Message: r.Message, Position: r.Position, State: state, At: r.CreatedAt,
-		Attempts: r.Attempts, Error: r.lastError, Replays: r.replays,
+		Attempts: r.Attempts, Error: r.lastError, ErrorClass: r.class, Replays: r.replays,
 	}
 	if state == eventstore.StatePending {
 		e.KeyTenant = r.Order().Tenant
@@ -85,7 +86,12 @@ func (s *Store) statuses() []eventstore.EventStatus {
 		}
 		for _, r := range s.rows {
 			if d.Blocking && r.Position == d.Position {
-				e.KeyTenant = r.Order().Tenant
+				e.KeyTenant, e.ErrorClass = r.Order().Tenant, r.class
+			}
+		}
+		for _, moved := range s.dead {
+			if !d.Blocking && moved.Position == d.Position {
+				e.ErrorClass = moved.class
 			}
 		}
 		all = append(all, e)

@@ -48,6 +48,7 @@ type memRow struct {
 	due       time.Time // of the next attempt, or of a delayed event; zero for neither
 	diedAt    time.Time // of a dead letter that keeps its place
 	lastError string
+	class     eventstore.ErrorClass // of lastError
 	replays   int32
 	origin    int64 // the first seq of a replayed dead letter
 }
@@ -395,7 +396,8 @@ func (s *Store) Settle(
 	for _, retry := range p.Retries {
 		if r := settled(retry.Position); r != nil {
 			r.Attempts, r.Interrupted = retry.Attempts, retry.Interrupted
-			r.due, r.lastError = time.Now().Add(retry.Delay), retry.Error
+			r.due = time.Now().Add(retry.Delay)
+			r.lastError, r.class = retry.Error, retry.ErrorClass
 			result.Retries++
 		}
 	}
@@ -423,7 +425,8 @@ func (s *Store) Settle(
 }
 
 func (r *memRow) die(d eventstore.DeadLetterMove) {
-	r.Attempts, r.Interrupted, r.lastError, r.diedAt = d.Attempts, false, d.Error, time.Now()
+	r.Attempts, r.Interrupted, r.diedAt = d.Attempts, false, time.Now()
+	r.lastError, r.class = d.Error, d.ErrorClass
 }
 
 func (r *memRow) letter() storage.DeadLetter {

@@ -57,7 +57,7 @@ func (s Store) settle(
 		}
 		n, err := db.BlockKey(ctx, query.BlockKeyParams{
 			Attempts: int64(d.Attempts), LastError: &d.Error, Seq: d.Seq,
-			ID: query.IDOrAny(d.Event),
+			ID: query.IDOrAny(d.Event), ErrorClass: d.ErrorClass.StoredWith(d.Error),
 		})
 		if err != nil {
 			return result, err
@@ -102,6 +102,7 @@ func retryParams(r eventstore.Retry) query.RetryEventParams {
 	return query.RetryEventParams{
 		Attempts: int64(r.Attempts), DelayUs: r.Delay.Microseconds(), LastError: &r.Error,
 		Seq: r.Seq, ID: query.IDOrAny(r.Event), Interrupted: r.Interrupted,
+		ErrorClass: r.ErrorClass.StoredWith(r.Error),
 	}
 }
 
@@ -113,6 +114,7 @@ func MoveEachToDead(
 	for _, d := range letters {
 		err := db.CopyToDead(ctx, query.CopyToDeadParams{
 			Attempts: int64(d.Attempts), LastError: d.Error, Seq: d.Seq, ID: query.IDOrAny(d.Event),
+			ErrorClass: d.ErrorClass.StoredWith(d.Error),
 		})
 		if err != nil {
 			return 0, err

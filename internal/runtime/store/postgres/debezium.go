@@ -19,8 +19,10 @@ func (s *engine) SweepEvents(
 ) (eventstore.SweepEventsResult, error) {
 	if len(p.Overtaken) > 0 {
 		seqs := convert.Map(p.Overtaken, func(e eventstore.Sighting) int64 { return e.Seq })
-		_, err := s.db.MarkOvertaken(ctx,
-			queries.MarkOvertakenParams{Reason: eventstore.Overtaken, Seqs: seqs})
+		_, err := s.db.MarkOvertaken(ctx, queries.MarkOvertakenParams{
+			Reason: eventstore.Overtaken, Seqs: seqs,
+			ErrorClass: eventstore.ErrorOvertaken.StoredWith(eventstore.Overtaken),
+		})
 		if err != nil {
 			return eventstore.SweepEventsResult{}, s.failed("outbox: mark overtaken events", err)
 		}

@@ -76,6 +76,7 @@ func retryColumns(p eventstore.SettleParams) queries.RetryEventsParams {
 		q.Interrupted = append(q.Interrupted, r.Interrupted)
 		q.DelaysUs = append(q.DelaysUs, r.Delay.Microseconds())
 		q.Errors = append(q.Errors, r.Error)
+		q.ErrorClasses = append(q.ErrorClasses, r.ErrorClass.StoredWith(r.Error))
 	}
 	q.Seqs, q.Ids = sqlstore.EventColumns(at)
 	return q
@@ -91,6 +92,7 @@ func deadColumns(
 		at[i] = d.Position
 		q.Attempts = append(q.Attempts, d.Attempts)
 		q.Errors = append(q.Errors, d.Error)
+		q.ErrorClasses = append(q.ErrorClasses, d.ErrorClass.StoredWith(d.Error))
 	}
 	q.Seqs, q.Ids = sqlstore.EventColumns(at)
 	return q

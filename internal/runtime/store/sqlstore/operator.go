@@ -47,9 +47,10 @@ func (s *Store) FindEvents(
 			Message: i.Message, Position: i.Position, State: p.State, At: r.At,
 			Attempts: int32(r.Attempts), Error: r.LastError, Replays: int32(r.Replays),
 			Blocking: r.Blocking, NextAt: r.NextAt,
-			Omitted:   int(r.Size) - len(r.Payload),
-			OutboxSeq: r.OutboxSeq,
-			KeyTenant: ordering.Tenant(policy.Scope, i.Headers),
+			ErrorClass: eventstore.ReadErrorClass(r.ErrorClass, r.LastError),
+			Omitted:    int(r.Size) - len(r.Payload),
+			OutboxSeq:  r.OutboxSeq,
+			KeyTenant:  ordering.Tenant(policy.Scope, i.Headers),
 		}
 	})
 	return eventstore.FindEventsResult{Events: events}, s.failed("outbox: find events", err)

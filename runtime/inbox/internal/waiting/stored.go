@@ -125,7 +125,7 @@ func (w *Store) reread(ctx context.Context, d DeadMessage) (*outbox.Message, err
 // errorAfterReplay returns the error to store with d. It keeps the first error as well if
 // incoming.HoldsBody depends on it.
 func errorAfterReplay(d DeadMessage, text string) string {
-	const separator = "; in the last replay: "
+	const separator = received.LastReplayText
 	if !incoming.HoldsBody(&d.Message, d.Error) || text == d.Error {
 		return text
 	}

@@ -166,23 +166,25 @@ func (c Conn) Delete(
 func (c Conn) CopyToDead(ctx context.Context, letters []eventstore.DeadLetterMove) error {
 	var numbers [][2]int64
 	var ids []byte
-	var texts []any
+	var texts, classes []any
 	for _, d := range letters {
 		numbers = append(numbers, [2]int64{d.Seq, int64(d.Attempts)})
 		ids = append(ids, d.Event[:]...)
 		texts = append(texts, d.Error)
+		classes = append(classes, d.ErrorClass.StoredWith(d.Error))
 	}
 	list, _ := json.Marshal(numbers) // cannot fail on numbers
 
 	const copied = "shard, id, type, version, topic, `key`, payload, content_type, headers, " +
 		"causation_id, policy, created_at, replays"
 	_, err := c.ExecContext(ctx, fmt.Sprintf(
-		"INSERT INTO `%[1]soutbox_dead` (%[2]s, seq, attempts, last_error) "+
-			"SELECT %[2]s, COALESCE(origin, seq), j.n, ELT(j.place%[3]s) "+
+		"INSERT INTO `%[1]soutbox_dead` (%[2]s, seq, attempts, last_error, error_class) "+
+			"SELECT %[2]s, COALESCE(origin, seq), j.n, ELT(j.place%[3]s), ELT(j.place%[3]s) "+
 			"FROM JSON_TABLE('%[4]s', '$[*]' COLUMNS "+
 			"(place FOR ORDINALITY, k BIGINT PATH '$[0]', n INT PATH '$[1]')) j "+
 			"STRAIGHT_JOIN `%[1]soutbox` o FORCE INDEX (PRIMARY) ON o.seq = j.k "+
 			"WHERE o.id = SUBSTR(X'%[5]x', j.place * 16 - 15, 16) FOR UPDATE /*!80019 OF o */",
-		c.Prefix, copied, strings.Repeat(", CAST(? AS BINARY)", len(texts)), list, ids), texts...)
+		c.Prefix, copied, strings.Repeat(", CAST(? AS BINARY)", len(texts)), list, ids),
+		append(texts, classes...)...)
 	return err
 }
