@@ -61,10 +61,11 @@ type BeginReplaysParams struct {
 }
 
 type BlockKeyParams struct {
-	Attempts  int64
-	LastError *string
-	Seq       int64
-	ID        IDOrAny
+	Attempts   int64
+	LastError  *string
+	ErrorClass string
+	Seq        int64
+	ID         IDOrAny
 }
 
 type CheckDeadMessagesParams struct {
@@ -163,10 +164,11 @@ type CopyFromDeadParams struct {
 }
 
 type CopyToDeadParams struct {
-	Attempts  int64
-	LastError string
-	Seq       int64
-	ID        IDOrAny
+	Attempts   int64
+	LastError  string
+	ErrorClass string
+	Seq        int64
+	ID         IDOrAny
 }
 
 type CopyToSentParams = CopyFromDeadParams
@@ -387,6 +389,7 @@ type FindEventsRow struct {
 	Attempts    int
 	Replays     int
 	LastError   string
+	ErrorClass  string
 	At          time.Time
 	CreatedAt   time.Time
 	Waits       bool // only on PostgreSQL
@@ -1228,6 +1231,7 @@ type RetryEventParams struct {
 	Attempts    int64
 	Interrupted bool
 	LastError   *string
+	ErrorClass  string
 	DelayUs     int64
 	Seq         int64
 	ID          IDOrAny

@@ -399,6 +399,7 @@ func (q *Queries) FindEvents(ctx context.Context, p query.FindEventsParams) ([]*
 		Attempts    int64
 		Replays     int64
 		LastError   string
+		ErrorClass  string
 		At          int64
 		CreatedAt   int64
 		NextAt      int64
@@ -410,8 +411,8 @@ func (q *Queries) FindEvents(ctx context.Context, p query.FindEventsParams) ([]*
 	columns := []any{
 		&c.Shard, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload, &c.Size,
 		&c.ContentType, &c.Headers, &c.CausationID, &c.Seq, &c.Attempts, &c.Replays,
-		&c.LastError, &c.At, &c.CreatedAt, &c.NextAt, &c.Blocking, &c.Place, &c.OutboxSeq,
-		&c.Policy,
+		&c.LastError, &c.ErrorClass, &c.At, &c.CreatedAt, &c.NextAt, &c.Blocking,
+		&c.Place, &c.OutboxSeq, &c.Policy,
 	}
 	return query.Many(ctx, q.conn, q.statements.FindEvents(p), columns, func() *query.FindEventsRow {
 		return &query.FindEventsRow{
@@ -422,9 +423,10 @@ func (q *Queries) FindEvents(ctx context.Context, p query.FindEventsParams) ([]*
 			CausationID: convert.IDFromBytes(c.CausationID), Seq: c.Seq,
 			Attempts: convert.IntFromInt64(c.Attempts),
 			Replays:  convert.IntFromInt64(c.Replays), LastError: c.LastError,
-			At: convert.TimeFromInt64(c.At), CreatedAt: convert.TimeFromInt64(c.CreatedAt),
-			NextAt:   convert.TimeFromInt64(c.NextAt),
-			Blocking: convert.BoolFromInt64(c.Blocking), Place: c.Place,
+			ErrorClass: c.ErrorClass, At: convert.TimeFromInt64(c.At),
+			CreatedAt: convert.TimeFromInt64(c.CreatedAt),
+			NextAt:    convert.TimeFromInt64(c.NextAt),
+			Blocking:  convert.BoolFromInt64(c.Blocking), Place: c.Place,
 			OutboxSeq: c.OutboxSeq, Policy: c.Policy,
 		}
 	})
@@ -499,7 +501,7 @@ func (s *Statements) FindEvents(p query.FindEventsParams) query.Statement {
 const findEvents = `-- name: FindEvents :many
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
         CAST(LENGTH(e.payload) AS SIGNED) AS size,
-        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
+        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, e.last_error, e.error_class, e.died_at AS at, e.created_at,
         CAST(0 AS SIGNED) AS next_at, CAST(0 AS SIGNED) AS blocking, e.died_at AS place, CAST(0 AS SIGNED) AS outbox_seq, COALESCE(e.policy, '') AS policy
     FROM ` + "`" + `zqprefix_outbox_dead` + "`" + ` e
     WHERE (CAST(? AS BINARY) = '' OR CAST(? AS BINARY) = 'dead') AND (CAST(? AS SIGNED) = 1 OR e.id IN (/*SLICE:ids*/?))
@@ -516,7 +518,7 @@ const findEvents = `-- name: FindEvents :many
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
         CAST(LENGTH(e.payload) AS SIGNED) AS size,
-        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.died_at, e.created_at, 0, 1, e.died_at AS place, 0, COALESCE(e.policy, '')
+        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.error_class, e.died_at, e.created_at, 0, 1, e.died_at AS place, 0, COALESCE(e.policy, '')
     FROM ` + "`" + `zqprefix_outbox` + "`" + ` e
     WHERE e.available_at = 9223372036854775807 AND (CAST(? AS BINARY) = '' OR CAST(? AS BINARY) = 'dead') AND (CAST(? AS SIGNED) = 1 OR e.id IN (/*SLICE:ids*/?))
       AND (CAST(? AS BINARY) = '' OR INSTR(e.last_error, CAST(? AS BINARY)) > 0)
@@ -532,7 +534,7 @@ UNION ALL
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
         CAST(LENGTH(e.payload) AS SIGNED) AS size,
-        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.created_at AS at, e.created_at,
+        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.error_class, e.created_at AS at, e.created_at,
         IF(e.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), e.available_at, 0), 0, 0 AS place, 0, COALESCE(e.policy, '')
     FROM ` + "`" + `zqprefix_outbox` + "`" + ` e
     WHERE e.died_at IS NULL AND (CAST(? AS BINARY) = '' OR CAST(? AS BINARY) = 'pending') AND (CAST(? AS SIGNED) = 1 OR e.id IN (/*SLICE:ids*/?))
@@ -548,7 +550,7 @@ UNION ALL
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
         CAST(LENGTH(e.payload) AS SIGNED) AS size,
-        e.content_type, e.headers, e.causation_id, e.number, 0, 0, '', e.due_at, e.due_at, e.due_at, 0, e.due_at, 0, ''
+        e.content_type, e.headers, e.causation_id, e.number, 0, 0, '', '', e.due_at, e.due_at, e.due_at, 0, e.due_at, 0, ''
     FROM ` + "`" + `zqprefix_outbox_delayed` + "`" + ` e
     WHERE (CAST(? AS BINARY) = '' OR CAST(? AS BINARY) = 'delayed') AND (CAST(? AS SIGNED) = 1 OR e.id IN (/*SLICE:ids*/?))
       AND CAST(? AS BINARY) = '' AND CAST(? AS BINARY) = '' AND (CAST(? AS BINARY) = '' OR e.type = CAST(? AS BINARY))
@@ -563,7 +565,7 @@ UNION ALL
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
         CAST(LENGTH(e.payload) AS SIGNED) AS size,
-        e.content_type, e.headers, e.causation_id, e.number, e.attempts, 0, '', e.sent_at, e.created_at, 0, 0, 0, e.seq, ''
+        e.content_type, e.headers, e.causation_id, e.number, e.attempts, 0, '', '', e.sent_at, e.created_at, 0, 0, 0, e.seq, ''
     FROM ` + "`" + `zqprefix_outbox_sent` + "`" + ` e
     WHERE (CAST(? AS BINARY) = '' OR CAST(? AS BINARY) = 'published') AND (CAST(? AS SIGNED) = 1 OR e.id IN (/*SLICE:ids*/?))
       AND CAST(? AS BINARY) = '' AND CAST(? AS BINARY) = '' AND (CAST(? AS BINARY) = '' OR e.type = CAST(? AS BINARY))
@@ -580,7 +582,7 @@ ORDER BY place, seq LIMIT ?
 const findEventsWithoutRetention = `-- name: FindEvents :many
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
         CAST(LENGTH(e.payload) AS SIGNED) AS size,
-        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
+        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, e.last_error, e.error_class, e.died_at AS at, e.created_at,
         CAST(0 AS SIGNED) AS next_at, CAST(0 AS SIGNED) AS blocking, e.died_at AS place, CAST(0 AS SIGNED) AS outbox_seq, COALESCE(e.policy, '') AS policy
     FROM ` + "`" + `zqprefix_outbox_dead` + "`" + ` e
     WHERE (CAST(? AS BINARY) = '' OR CAST(? AS BINARY) = 'dead') AND (CAST(? AS SIGNED) = 1 OR e.id IN (/*SLICE:ids*/?))
@@ -597,7 +599,7 @@ const findEventsWithoutRetention = `-- name: FindEvents :many
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
         CAST(LENGTH(e.payload) AS SIGNED) AS size,
-        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.died_at, e.created_at, 0, 1, e.died_at AS place, 0, COALESCE(e.policy, '')
+        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.error_class, e.died_at, e.created_at, 0, 1, e.died_at AS place, 0, COALESCE(e.policy, '')
     FROM ` + "`" + `zqprefix_outbox` + "`" + ` e
     WHERE e.available_at = 9223372036854775807 AND (CAST(? AS BINARY) = '' OR CAST(? AS BINARY) = 'dead') AND (CAST(? AS SIGNED) = 1 OR e.id IN (/*SLICE:ids*/?))
       AND (CAST(? AS BINARY) = '' OR INSTR(e.last_error, CAST(? AS BINARY)) > 0)
@@ -613,7 +615,7 @@ UNION ALL
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
         CAST(LENGTH(e.payload) AS SIGNED) AS size,
-        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.created_at AS at, e.created_at,
+        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.error_class, e.created_at AS at, e.created_at,
         IF(e.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), e.available_at, 0), 0, 0 AS place, 0, COALESCE(e.policy, '')
     FROM ` + "`" + `zqprefix_outbox` + "`" + ` e
     WHERE e.died_at IS NULL AND (CAST(? AS BINARY) = '' OR CAST(? AS BINARY) = 'pending') AND (CAST(? AS SIGNED) = 1 OR e.id IN (/*SLICE:ids*/?))
@@ -629,7 +631,7 @@ UNION ALL
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
         CAST(LENGTH(e.payload) AS SIGNED) AS size,
-        e.content_type, e.headers, e.causation_id, e.number, 0, 0, '', e.due_at, e.due_at, e.due_at, 0, e.due_at, 0, ''
+        e.content_type, e.headers, e.causation_id, e.number, 0, 0, '', '', e.due_at, e.due_at, e.due_at, 0, e.due_at, 0, ''
     FROM ` + "`" + `zqprefix_outbox_delayed` + "`" + ` e
     WHERE (CAST(? AS BINARY) = '' OR CAST(? AS BINARY) = 'delayed') AND (CAST(? AS SIGNED) = 1 OR e.id IN (/*SLICE:ids*/?))
       AND CAST(? AS BINARY) = '' AND CAST(? AS BINARY) = '' AND (CAST(? AS BINARY) = '' OR e.type = CAST(? AS BINARY))

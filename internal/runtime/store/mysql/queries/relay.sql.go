@@ -18,14 +18,14 @@ func (q *Queries) BlockKey(ctx context.Context, p query.BlockKeyParams) (int64, 
 
 func (s *Statements) BlockKey(p query.BlockKeyParams) query.Statement {
 	return query.Bind(
-		s.blockKey, p.Attempts, p.LastError, p.Seq, convert.IDOrAnyToBytes(p.ID),
-		convert.IDOrAnyToBytes(p.ID),
+		s.blockKey, p.Attempts, p.LastError, p.ErrorClass, p.Seq,
+		convert.IDOrAnyToBytes(p.ID), convert.IDOrAnyToBytes(p.ID),
 	)
 }
 
 const blockKey = `-- name: BlockKey :execrows
 UPDATE ` + "`" + `zqprefix_outbox` + "`" + ` o SET attempts = ?, interrupted = 0, last_error = ?,
-    available_at = 9223372036854775807, died_at = (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))
+    error_class = ?, available_at = 9223372036854775807, died_at = (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))
 WHERE o.seq = ? AND (o.id = ? OR LEFT(o.id, 0) = ?)
 `
 
@@ -83,16 +83,17 @@ func (q *Queries) CopyToDead(ctx context.Context, p query.CopyToDeadParams) erro
 
 func (s *Statements) CopyToDead(p query.CopyToDeadParams) query.Statement {
 	return query.Bind(
-		s.copyToDead, p.Attempts, p.LastError, p.Seq, convert.IDOrAnyToBytes(p.ID),
-		convert.IDOrAnyToBytes(p.ID), p.Attempts, p.LastError,
+		s.copyToDead, p.Attempts, p.LastError, p.ErrorClass, p.Seq,
+		convert.IDOrAnyToBytes(p.ID), convert.IDOrAnyToBytes(p.ID), p.Attempts,
+		p.LastError, p.ErrorClass,
 	)
 }
 
 const copyToDead = `-- name: CopyToDead :exec
-INSERT INTO ` + "`" + `zqprefix_outbox_dead` + "`" + ` (shard, id, type, version, topic, ` + "`" + `key` + "`" + `, payload, content_type, headers, causation_id, policy, created_at, replays, seq, attempts, last_error)
+INSERT INTO ` + "`" + `zqprefix_outbox_dead` + "`" + ` (shard, id, type, version, topic, ` + "`" + `key` + "`" + `, payload, content_type, headers, causation_id, policy, created_at, replays, seq, attempts, last_error, error_class)
 SELECT o.shard, o.id, o.type, o.version, o.topic, o.` + "`" + `key` + "`" + `, o.payload, o.content_type, o.headers, o.causation_id,
        COALESCE(d.policy, o.policy), o.created_at, o.replays, COALESCE(o.origin, o.seq),
-       CAST(? AS SIGNED), CAST(? AS BINARY)
+       CAST(? AS SIGNED), CAST(? AS BINARY), CAST(? AS BINARY)
 FROM ` + "`" + `zqprefix_outbox` + "`" + ` o LEFT JOIN ` + "`" + `zqprefix_outbox_dead` + "`" + ` d FORCE INDEX (PRIMARY) ON d.id = o.id AND d.type = o.type AND d.version = o.version
   AND SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('onlyfor= ', d.policy), 'onlyfor=', -1), ' ', 1)
       = SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('onlyfor= ', o.policy), 'onlyfor=', -1), ' ', 1)
@@ -107,6 +108,7 @@ LEFT JOIN ` + "`" + `zqprefix_outbox_dead` + "`" + ` kept FORCE INDEX (PRIMARY) 
 WHERE o.seq = ? AND (o.id = ? OR LEFT(o.id, 0) = ?)
 ORDER BY d.policy = o.policy DESC LIMIT 1 FOR UPDATE
 ON DUPLICATE KEY UPDATE attempts = CAST(? AS SIGNED), last_error = CAST(? AS BINARY),
+    error_class = CAST(? AS BINARY),
     seq = IF(kept.seq IS NULL
         AND (d.seq IS NULL OR o.` + "`" + `key` + "`" + ` <> d.` + "`" + `key` + "`" + ` OR o.` + "`" + `key` + "`" + ` = '' OR LOCATE(' unordered', CONCAT(' ', o.policy)) > 0), COALESCE(o.origin, o.seq), d.seq),
     policy = IF(kept.seq IS NULL, o.policy, d.policy),
@@ -776,13 +778,14 @@ func (q *Queries) RetryEvent(ctx context.Context, p query.RetryEventParams) (int
 func (s *Statements) RetryEvent(p query.RetryEventParams) query.Statement {
 	return query.Bind(
 		s.retryEvent, p.Attempts, convert.BoolToInt64(p.Interrupted), p.LastError,
-		p.DelayUs, p.Seq, convert.IDOrAnyToBytes(p.ID), convert.IDOrAnyToBytes(p.ID),
+		p.ErrorClass, p.DelayUs, p.Seq, convert.IDOrAnyToBytes(p.ID),
+		convert.IDOrAnyToBytes(p.ID),
 	)
 }
 
 const retryEvent = `-- name: RetryEvent :execrows
 UPDATE ` + "`" + `zqprefix_outbox` + "`" + ` o SET attempts = ?, interrupted = ?, last_error = ?,
-    available_at = (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(? AS SIGNED)
+    error_class = ?, available_at = (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(? AS SIGNED)
 WHERE o.seq = ? AND (o.id = ? OR LEFT(o.id, 0) = ?)
 `
 

@@ -90,8 +90,9 @@ WHERE s.database = current_database() AND starts_with(s.slot_name, 'zqschema__zq
 `
 
 type MarkOvertakenParams struct {
-	Reason string
-	Seqs   []int64
+	Reason     string
+	ErrorClass string
+	Seqs       []int64
 }
 
 // Records why pending events are not published.
@@ -100,12 +101,14 @@ func (q *Queries) MarkOvertaken(ctx context.Context, p MarkOvertakenParams) (int
 }
 
 func (s *Statements) MarkOvertaken(p MarkOvertakenParams) query.Statement {
-	return query.Bind(s.markOvertaken, p.Reason, p.Seqs)
+	return query.Bind(
+		s.markOvertaken, p.Reason, p.ErrorClass, p.Seqs,
+	)
 }
 
 const markOvertaken = `-- name: MarkOvertaken :execrows
-UPDATE "zqschema"."zqprefix_outbox" o SET last_error = $1::text
-WHERE o.seq = ANY ($2::bigint[]) AND o.died_at IS NULL
+UPDATE "zqschema"."zqprefix_outbox" o SET last_error = $1::text, error_class = $2::text
+WHERE o.seq = ANY ($3::bigint[]) AND o.died_at IS NULL
 `
 
 type ResendEventsParams = query.CopyFromDeadParams
@@ -128,7 +131,7 @@ WITH resent AS (
     WHERE o.seq = ANY ($1::bigint[]) AND o.id = ANY (($2::text[])::uuid[])
       AND (o.available_at IS NOT NULL AND (o.died_at IS NOT NULL OR 'discarded' = ANY (string_to_array(o.policy, ' '))
               OR o.available_at > now() AND o.last_error IS NULL)) IS NOT TRUE
-    RETURNING o.xid, o.seq, o.shard, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, o.available_at, o.last_error, o.created_at, o.replays, o.policy, o.died_at, o.validated, o.placed, o.specversion, o.source, o.type_name, o.record_key, o.cause, o.replay_id, o.only_for, o.traceparent, o.tracestate, o.baggage, o.writer
+    RETURNING o.xid, o.seq, o.shard, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, o.available_at, o.last_error, o.created_at, o.replays, o.policy, o.died_at, o.validated, o.placed, o.error_class, o.specversion, o.source, o.type_name, o.record_key, o.cause, o.replay_id, o.only_for, o.traceparent, o.tracestate, o.baggage, o.writer
 )
 INSERT INTO "zqschema"."zqprefix_outbox" (seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, created_at, replays, policy)
 OVERRIDING SYSTEM VALUE
@@ -187,7 +190,7 @@ WITH swept AS (
     DELETE FROM "zqschema"."zqprefix_outbox" o
     WHERE o.seq = ANY ($1::bigint[])
       AND ((o.seq, o.id) IN (SELECT unnest($1::bigint[]), unnest($2::text[])::uuid)) IS TRUE
-    RETURNING o.xid, o.seq, o.shard, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, o.available_at, o.last_error, o.created_at, o.replays, o.policy, o.died_at, o.validated, o.placed, o.specversion, o.source, o.type_name, o.record_key, o.cause, o.replay_id, o.only_for, o.traceparent, o.tracestate, o.baggage, o.writer
+    RETURNING o.xid, o.seq, o.shard, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, o.available_at, o.last_error, o.created_at, o.replays, o.policy, o.died_at, o.validated, o.placed, o.error_class, o.specversion, o.source, o.type_name, o.record_key, o.cause, o.replay_id, o.only_for, o.traceparent, o.tracestate, o.baggage, o.writer
 ), kept AS (
     INSERT INTO "zqschema"."zqprefix_outbox_sent"
         (shard, seq, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, created_at)
@@ -207,7 +210,7 @@ WITH swept AS (
     DELETE FROM "zqschema"."zqprefix_outbox" o
     WHERE o.seq = ANY ($1::bigint[])
       AND ((o.seq, o.id) IN (SELECT unnest($1::bigint[]), unnest($2::text[])::uuid)) IS TRUE
-    RETURNING o.xid, o.seq, o.shard, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, o.available_at, o.last_error, o.created_at, o.replays, o.policy, o.died_at, o.validated, o.placed, o.specversion, o.source, o.type_name, o.record_key, o.cause, o.replay_id, o.only_for, o.traceparent, o.tracestate, o.baggage, o.writer
+    RETURNING o.xid, o.seq, o.shard, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, o.available_at, o.last_error, o.created_at, o.replays, o.policy, o.died_at, o.validated, o.placed, o.error_class, o.specversion, o.source, o.type_name, o.record_key, o.cause, o.replay_id, o.only_for, o.traceparent, o.tracestate, o.baggage, o.writer
 )
 SELECT s.topic, s.type, s.version, count(*) AS events FROM swept s GROUP BY s.topic, s.type, s.version
 UNION ALL

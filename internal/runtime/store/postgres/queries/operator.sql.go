@@ -926,6 +926,7 @@ func (q *Queries) FindEvents(ctx context.Context, p query.FindEventsParams) ([]*
 		Attempts    int32
 		Replays     int32
 		LastError   string
+		ErrorClass  string
 		At          time.Time
 		CreatedAt   time.Time
 		Waits       bool
@@ -936,7 +937,8 @@ func (q *Queries) FindEvents(ctx context.Context, p query.FindEventsParams) ([]*
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Replays,
-		&c.LastError, &c.At, &c.CreatedAt, &c.Waits, &c.NextAt, &c.Blocking, &c.Policy,
+		&c.LastError, &c.ErrorClass, &c.At, &c.CreatedAt, &c.Waits, &c.NextAt,
+		&c.Blocking, &c.Policy,
 	}
 	return Many(ctx, q.conn, q.statements.FindEvents(p), columns, func() *query.FindEventsRow {
 		return &query.FindEventsRow{
@@ -945,9 +947,9 @@ func (q *Queries) FindEvents(ctx context.Context, p query.FindEventsParams) ([]*
 			Key: c.Key, Payload: c.Payload, Size: c.Size, ContentType: c.ContentType,
 			Headers: c.Headers, CausationID: IDFromUUID(c.CausationID),
 			Attempts: convert.IntFromInt32(c.Attempts),
-			Replays:  convert.IntFromInt32(c.Replays), LastError: c.LastError, At: c.At,
-			CreatedAt: c.CreatedAt, Waits: c.Waits, NextAt: c.NextAt, Blocking: c.Blocking,
-			Policy: c.Policy,
+			Replays:  convert.IntFromInt32(c.Replays), LastError: c.LastError,
+			ErrorClass: c.ErrorClass, At: c.At, CreatedAt: c.CreatedAt, Waits: c.Waits,
+			NextAt: c.NextAt, Blocking: c.Blocking, Policy: c.Policy,
 		}
 	})
 }
@@ -972,13 +974,13 @@ func (s *Statements) FindEvents(p query.FindEventsParams) query.Statement {
 
 const findEvents = `-- name: FindEvents :many
 SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, f.payload, f.size::bigint AS size, f.content_type, f.headers, f.causation_id,
-       f.attempts::integer AS attempts, f.replays::integer AS replays, f.last_error::text AS last_error,
+       f.attempts::integer AS attempts, f.replays::integer AS replays, f.last_error::text AS last_error, f.error_class::text AS error_class,
        f.at::timestamptz AS at, f.created_at::timestamptz AS created_at, f.waits::boolean AS waits, f.next_at::timestamptz AS next_at,
        f.blocking::boolean AS blocking, f.policy::text AS policy
 FROM (
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
-            e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0) AS replays, e.last_error,
+            e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0) AS replays, e.last_error, e.error_class,
             e.died_at AS at, e.created_at, false AS waits, e.died_at AS next_at, false AS blocking, '' AS policy
      FROM "zqschema"."zqprefix_outbox_dead" e
      WHERE $2::text = 'dead' AND $3::text[] IS NULL AND (e.died_at, e.seq) > ($4::timestamptz, $5::bigint)
@@ -992,9 +994,9 @@ FROM (
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
-            e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), e.last_error,
+            e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), e.last_error, e.error_class,
             e.died_at, e.created_at, false, e.died_at, false, ''
-     FROM (SELECT id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, died_at, replays, policy FROM "zqschema"."zqprefix_outbox_dead" d WHERE d.id = ANY (($3::text[])::uuid[]) OFFSET 0) AS e
+     FROM (SELECT id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, died_at, replays, policy, error_class FROM "zqschema"."zqprefix_outbox_dead" d WHERE d.id = ANY (($3::text[])::uuid[]) OFFSET 0) AS e
      WHERE $2::text = 'dead' AND (e.died_at, e.seq) > ($4::timestamptz, $5::bigint)
            AND e.died_at >= $6::timestamptz AND e.died_at < $7::timestamptz AND ($8::text = '' OR strpos(COALESCE(e.last_error, ''), $8::text) > 0)
            AND ($9::text = '' OR e.last_error LIKE $9::text)
@@ -1006,7 +1008,7 @@ FROM (
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
-            e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''),
+            e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''), e.error_class,
             e.died_at, e.created_at, false, e.died_at, true, COALESCE(e.policy, '')
      FROM "zqschema"."zqprefix_outbox" e
      WHERE $2::text = 'dead' AND e.seq = ANY (ARRAY(SELECT b.seq FROM "zqschema"."zqprefix_outbox_shard" s CROSS JOIN LATERAL (
@@ -1023,7 +1025,7 @@ FROM (
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
-            e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''),
+            e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''), e.error_class,
             e.created_at, e.created_at, COALESCE(e.available_at > now(), false), COALESCE(e.available_at, e.created_at), false, COALESCE(e.policy, '')
      FROM "zqschema"."zqprefix_outbox" e
      WHERE $2::text = 'pending' AND e.seq > $5::bigint AND e.died_at IS NULL
@@ -1037,7 +1039,7 @@ FROM (
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
-            e.content_type, e.headers, e.causation_id, 0, 0, '', e.due_at, e.due_at, true, e.due_at, false, ''
+            e.content_type, e.headers, e.causation_id, 0, 0, '', '', e.due_at, e.due_at, true, e.due_at, false, ''
      FROM (SELECT d.number AS seq, d.xid, d.number, d.due_at, d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.policy FROM "zqschema"."zqprefix_outbox_delayed" d) AS e
      WHERE $2::text = 'delayed' AND (e.due_at, e.seq) > ($4::timestamptz, $5::bigint)
            AND e.due_at >= $6::timestamptz AND e.due_at < $7::timestamptz AND $8::text = '' AND $9::text = ''
@@ -1049,7 +1051,7 @@ FROM (
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
-            e.content_type, e.headers, e.causation_id, e.attempts, 0, '', e.sent_at, e.created_at, false, e.sent_at, false, ''
+            e.content_type, e.headers, e.causation_id, e.attempts, 0, '', '', e.sent_at, e.created_at, false, e.sent_at, false, ''
      FROM "zqschema"."zqprefix_outbox_sent" e
      WHERE $2::text = 'published' AND (e.sent_at, e.seq) > ($4::timestamptz, $5::bigint)
            AND e.sent_at >= GREATEST($6::timestamptz, $4::timestamptz) AND e.sent_at < $7::timestamptz
@@ -1064,13 +1066,13 @@ ORDER BY CASE WHEN $2::text <> 'pending' THEN f.at END, f.seq LIMIT $15::integer
 
 const findEventsWithoutRetention = `-- name: FindEvents :many
 SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, f.payload, f.size::bigint AS size, f.content_type, f.headers, f.causation_id,
-       f.attempts::integer AS attempts, f.replays::integer AS replays, f.last_error::text AS last_error,
+       f.attempts::integer AS attempts, f.replays::integer AS replays, f.last_error::text AS last_error, f.error_class::text AS error_class,
        f.at::timestamptz AS at, f.created_at::timestamptz AS created_at, f.waits::boolean AS waits, f.next_at::timestamptz AS next_at,
        f.blocking::boolean AS blocking, f.policy::text AS policy
 FROM (
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
-            e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0) AS replays, e.last_error,
+            e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0) AS replays, e.last_error, e.error_class,
             e.died_at AS at, e.created_at, false AS waits, e.died_at AS next_at, false AS blocking, '' AS policy
      FROM "zqschema"."zqprefix_outbox_dead" e
      WHERE $2::text = 'dead' AND $3::text[] IS NULL AND (e.died_at, e.seq) > ($4::timestamptz, $5::bigint)
@@ -1084,9 +1086,9 @@ FROM (
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
-            e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), e.last_error,
+            e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), e.last_error, e.error_class,
             e.died_at, e.created_at, false, e.died_at, false, ''
-     FROM (SELECT id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, died_at, replays, policy FROM "zqschema"."zqprefix_outbox_dead" d WHERE d.id = ANY (($3::text[])::uuid[]) OFFSET 0) AS e
+     FROM (SELECT id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, died_at, replays, policy, error_class FROM "zqschema"."zqprefix_outbox_dead" d WHERE d.id = ANY (($3::text[])::uuid[]) OFFSET 0) AS e
      WHERE $2::text = 'dead' AND (e.died_at, e.seq) > ($4::timestamptz, $5::bigint)
            AND e.died_at >= $6::timestamptz AND e.died_at < $7::timestamptz AND ($8::text = '' OR strpos(COALESCE(e.last_error, ''), $8::text) > 0)
            AND ($9::text = '' OR e.last_error LIKE $9::text)
@@ -1098,7 +1100,7 @@ FROM (
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
-            e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''),
+            e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''), e.error_class,
             e.died_at, e.created_at, false, e.died_at, true, COALESCE(e.policy, '')
      FROM "zqschema"."zqprefix_outbox" e
      WHERE $2::text = 'dead' AND e.seq = ANY (ARRAY(SELECT b.seq FROM "zqschema"."zqprefix_outbox_shard" s CROSS JOIN LATERAL (
@@ -1115,7 +1117,7 @@ FROM (
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
-            e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''),
+            e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''), e.error_class,
             e.created_at, e.created_at, COALESCE(e.available_at > now(), false), COALESCE(e.available_at, e.created_at), false, COALESCE(e.policy, '')
      FROM "zqschema"."zqprefix_outbox" e
      WHERE $2::text = 'pending' AND e.seq > $5::bigint AND e.died_at IS NULL
@@ -1129,7 +1131,7 @@ FROM (
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
-            e.content_type, e.headers, e.causation_id, 0, 0, '', e.due_at, e.due_at, true, e.due_at, false, ''
+            e.content_type, e.headers, e.causation_id, 0, 0, '', '', e.due_at, e.due_at, true, e.due_at, false, ''
      FROM (SELECT d.number AS seq, d.xid, d.number, d.due_at, d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.policy FROM "zqschema"."zqprefix_outbox_delayed" d) AS e
      WHERE $2::text = 'delayed' AND (e.due_at, e.seq) > ($4::timestamptz, $5::bigint)
            AND e.due_at >= $6::timestamptz AND e.due_at < $7::timestamptz AND $8::text = '' AND $9::text = ''
@@ -1387,7 +1389,7 @@ func (s *Statements) ReplayDead(p ReplayDeadParams) query.Statement {
 
 const replayDead = `-- name: ReplayDead :many
 WITH replayed AS (
-    DELETE FROM "zqschema"."zqprefix_outbox_dead" WHERE id = ANY (($1::text[])::uuid[]) AND ($2::bigint[] IS NULL OR seq IN (SELECT unnest($2::bigint[]))) RETURNING id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, died_at, replays, policy
+    DELETE FROM "zqschema"."zqprefix_outbox_dead" WHERE id = ANY (($1::text[])::uuid[]) AND ($2::bigint[] IS NULL OR seq IN (SELECT unnest($2::bigint[]))) RETURNING id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, died_at, replays, policy, error_class
 )
 INSERT INTO "zqschema"."zqprefix_outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, created_at, replays, policy)
 SELECT r.shard, r.id, r.type, r.version, r.topic, r.key, r.payload, r.content_type, r.headers, r.causation_id, r.created_at,

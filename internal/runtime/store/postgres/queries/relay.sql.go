@@ -14,13 +14,14 @@ import (
 )
 
 type BlockKeysParams struct {
-	Seqs        []int64
-	Ids         query.IDFilter
-	Relay       storage.ID
-	OwnedShards []int32
-	OwnedFences []int64
-	Attempts    []int32
-	Errors      []string
+	Seqs         []int64
+	Ids          query.IDFilter
+	Relay        storage.ID
+	OwnedShards  []int32
+	OwnedFences  []int64
+	Attempts     []int32
+	Errors       []string
+	ErrorClasses []string
 }
 
 // Marks events as dead letters in place, which blocks their keys.
@@ -32,7 +33,7 @@ func (q *Queries) BlockKeys(ctx context.Context, p BlockKeysParams) (int64, erro
 func (s *Statements) BlockKeys(p BlockKeysParams) query.Statement {
 	return query.Bind(
 		s.blockKeys, p.Seqs, IDFilterToUUIDs(p.Ids), IDToUUID(p.Relay), p.OwnedShards,
-		p.OwnedFences, p.Attempts, p.Errors,
+		p.OwnedFences, p.Attempts, p.Errors, p.ErrorClasses,
 	)
 }
 
@@ -43,10 +44,11 @@ WITH owned AS MATERIALIZED (
       AND (s.shard, s.fence) IN (SELECT unnest($4::integer[]), unnest($5::bigint[]))
     FOR SHARE
 ), r AS (
-    SELECT unnest($1::bigint[]) AS seq, unnest($6::integer[]) AS attempts, unnest($7::text[]) AS error
+    SELECT unnest($1::bigint[]) AS seq, unnest($6::integer[]) AS attempts, unnest($7::text[]) AS error,
+           unnest($8::text[]) AS error_class
 )
 UPDATE "zqschema"."zqprefix_outbox" o
-SET attempts = r.attempts, interrupted = false, available_at = 'infinity', last_error = r.error, died_at = clock_timestamp()
+SET attempts = r.attempts, interrupted = false, available_at = 'infinity', last_error = r.error, error_class = r.error_class, died_at = clock_timestamp()
 FROM r
 WHERE o.seq = ANY ($1::bigint[]) AND (o.shard IN (SELECT owned.shard FROM owned)) IS TRUE
       AND ($2::uuid[] IS NULL OR o.id = ANY ($2::uuid[])) AND o.seq = r.seq
@@ -450,7 +452,7 @@ func (q *Queries) MoveEventsToDead(ctx context.Context, p MoveEventsToDeadParams
 func (s *Statements) MoveEventsToDead(p MoveEventsToDeadParams) query.Statement {
 	return query.Bind(
 		s.moveEventsToDead, IDToUUID(p.Relay), p.OwnedShards, p.OwnedFences, p.Seqs,
-		p.Attempts, p.Errors, IDFilterToUUIDs(p.Ids),
+		p.Attempts, p.Errors, p.ErrorClasses, IDFilterToUUIDs(p.Ids),
 	)
 }
 
@@ -461,11 +463,12 @@ WITH owned AS MATERIALIZED (
       AND (s.shard, s.fence) IN (SELECT unnest($2::integer[]), unnest($3::bigint[]))
     FOR SHARE
 ), r AS (
-    SELECT unnest($4::bigint[]) AS seq, unnest($5::integer[]) AS attempts, unnest($6::text[]) AS error
+    SELECT unnest($4::bigint[]) AS seq, unnest($5::integer[]) AS attempts, unnest($6::text[]) AS error,
+           unnest($7::text[]) AS error_class
 ), dead AS (
     DELETE FROM "zqschema"."zqprefix_outbox" o
     WHERE o.seq = ANY ($4::bigint[]) AND (o.shard IN (SELECT owned.shard FROM owned)) IS TRUE
-      AND ($7::uuid[] IS NULL OR o.id = ANY ($7::uuid[]))
+      AND ($8::uuid[] IS NULL OR o.id = ANY ($8::uuid[]))
     -- A replayed dead letter gets its first seq back: see ReplayDead.
     RETURNING o.id, o.shard, o.seq, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id, o.created_at, o.replays,
               COALESCE(substring(o.policy, '^origin=([0-9]{1,18})')::bigint, o.seq) AS origin,
@@ -473,12 +476,12 @@ WITH owned AS MATERIALIZED (
               'epoch'::timestamptz + substring(o.headers ->> 'outbox-enqueued-us', '^[0-9]{16}$')::bigint * interval '1 microsecond' AS stamp
 )
 INSERT INTO "zqschema"."zqprefix_outbox_dead" AS l
-    (id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, replays, policy)
+    (id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, error_class, created_at, replays, policy)
 SELECT DISTINCT ON (d.id, d.type, d.version) d.id, d.shard,
        CASE WHEN d.key = '' OR strpos(concat(' ', d.policy), ' unordered') > 0 THEN d.origin
             ELSE first_value(d.origin) OVER (PARTITION BY d.id, d.type, d.version, d.key ORDER BY d.seq) END,
        d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers,
-       d.causation_id, r.attempts, r.error, d.created_at, d.replays,
+       d.causation_id, r.attempts, r.error, r.error_class, d.created_at, d.replays,
        CASE WHEN min(COALESCE(d.policy, '')) OVER same = max(COALESCE(d.policy, '')) OVER same THEN d.policy
             WHEN strpos(string_agg(COALESCE(d.policy, ''), ' ') OVER same, 'onlyfor=') = 0 OR d.headers ->> 'ce-outboxorigin' IS NOT NULL THEN d.policy
             ELSE string_agg(COALESCE(d.policy, ''), ' | ') OVER same END
@@ -489,7 +492,7 @@ ORDER BY d.id, d.type, d.version,
          CASE WHEN bool_or(strpos(d.policy, 'onlyfor=') > 0) OVER same THEN d.created_at END DESC,
          strpos(concat(d.policy), 'onlyfor=') > 0, d.origin DESC
 ON CONFLICT (id, type, version) DO UPDATE
-SET attempts = excluded.attempts, last_error = excluded.last_error, died_at = excluded.died_at, replays = excluded.replays,
+SET attempts = excluded.attempts, last_error = excluded.last_error, error_class = excluded.error_class, died_at = excluded.died_at, replays = excluded.replays,
     (shard, topic, key, payload, content_type, headers, causation_id, created_at, seq, policy) = (
     SELECT CASE WHEN c.replaces THEN excluded.shard ELSE l.shard END, CASE WHEN c.replaces THEN excluded.topic ELSE l.topic END,
         CASE WHEN c.replaces THEN excluded.key ELSE l.key END, CASE WHEN c.replaces THEN excluded.payload ELSE l.payload END,
@@ -532,7 +535,7 @@ WITH owned AS MATERIALIZED (
     DELETE FROM "zqschema"."zqprefix_outbox" o
     WHERE o.seq = ANY ($4::bigint[]) AND (o.shard IN (SELECT owned.shard FROM owned)) IS TRUE
       AND ($5::uuid[] IS NULL OR o.id = ANY ($5::uuid[]))
-    RETURNING o.xid, o.seq, o.shard, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, o.available_at, o.last_error, o.created_at, o.replays, o.policy, o.died_at, o.validated, o.placed
+    RETURNING o.xid, o.seq, o.shard, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, o.available_at, o.last_error, o.created_at, o.replays, o.policy, o.died_at, o.validated, o.placed, o.error_class
 )
 INSERT INTO "zqschema"."zqprefix_outbox_sent"
     (shard, seq, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, created_at)
@@ -656,7 +659,7 @@ SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
        COALESCE(o.last_error <> '', false)::boolean AS failed, o.created_at, o.policy
 FROM (SELECT unnest($2::integer[]) AS shard, unnest($3::bigint[]) AS after, unnest($4::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
-    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed FROM "zqschema"."zqprefix_outbox" p
+    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed, error_class FROM "zqschema"."zqprefix_outbox" p
     WHERE p.shard = s.shard AND p.available_at >= $5::timestamptz AND p.available_at <= now()
       AND p.seq <= s.after AND p.seq NOT IN (SELECT unnest($6::bigint[]))
     ORDER BY p.available_at LIMIT s.lim
@@ -717,7 +720,7 @@ SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
 FROM (SELECT unnest($2::integer[]) AS shard, unnest($3::text[]) AS key, unnest($4::bigint[]) AS first,
              unnest($5::bigint[]) AS last, unnest($6::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
-    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed FROM "zqschema"."zqprefix_outbox" p
+    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed, error_class FROM "zqschema"."zqprefix_outbox" p
     WHERE (p.shard, p.seq) >= (s.shard, s.first) AND (p.shard, p.seq) <= (s.shard, s.last) AND p.key = s.key
     ORDER BY p.shard, p.seq LIMIT s.lim
 ) AS o
@@ -814,7 +817,7 @@ SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
        COALESCE(o.last_error <> '', false)::boolean AS failed, o.created_at, o.policy
 FROM (SELECT unnest($2::integer[]) AS shard, unnest($3::bigint[]) AS after, unnest($4::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
-    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed FROM "zqschema"."zqprefix_outbox" p
+    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed, error_class FROM "zqschema"."zqprefix_outbox" p
     WHERE (p.shard, p.seq) > (s.shard, s.after) AND p.shard <= s.shard AND p.seq NOT IN (SELECT unnest($5::bigint[]))
     ORDER BY p.shard, p.seq LIMIT s.lim
 ) AS o
@@ -890,7 +893,7 @@ SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
        COALESCE(o.last_error <> '', false)::boolean AS failed, o.created_at, o.policy
 FROM (SELECT unnest($2::integer[]) AS shard, unnest($3::bigint[]) AS after, unnest($4::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
-    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed FROM "zqschema"."zqprefix_outbox" p
+    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed, error_class FROM "zqschema"."zqprefix_outbox" p
     WHERE (p.shard, p.seq) > (s.shard, s.after) AND p.shard <= s.shard AND p.seq NOT IN (SELECT unnest($5::bigint[]))
     ORDER BY p.shard, p.seq LIMIT s.lim
 ) AS o
@@ -952,15 +955,16 @@ WHERE relay = $2 AND NOT expired AND expires_at > clock_timestamp()
 `
 
 type RetryEventsParams struct {
-	Seqs        []int64
-	Ids         query.IDFilter
-	Relay       storage.ID
-	OwnedShards []int32
-	OwnedFences []int64
-	Attempts    []int32
-	Interrupted []bool
-	DelaysUs    []int64
-	Errors      []string
+	Seqs         []int64
+	Ids          query.IDFilter
+	Relay        storage.ID
+	OwnedShards  []int32
+	OwnedFences  []int64
+	Attempts     []int32
+	Interrupted  []bool
+	DelaysUs     []int64
+	Errors       []string
+	ErrorClasses []string
 }
 
 // This query and the next four settle events in one transaction, which checks and locks the shard's
@@ -974,7 +978,7 @@ func (q *Queries) RetryEvents(ctx context.Context, p RetryEventsParams) (int64, 
 func (s *Statements) RetryEvents(p RetryEventsParams) query.Statement {
 	return query.Bind(
 		s.retryEvents, p.Seqs, IDFilterToUUIDs(p.Ids), IDToUUID(p.Relay), p.OwnedShards,
-		p.OwnedFences, p.Attempts, p.Interrupted, p.DelaysUs, p.Errors,
+		p.OwnedFences, p.Attempts, p.Interrupted, p.DelaysUs, p.Errors, p.ErrorClasses,
 	)
 }
 
@@ -986,11 +990,12 @@ WITH owned AS MATERIALIZED (
     FOR SHARE
 ), r AS (
     SELECT unnest($1::bigint[]) AS seq, unnest($6::integer[]) AS attempts, unnest($7::boolean[]) AS interrupted,
-           unnest($8::bigint[]) AS delay_us, unnest($9::text[]) AS error
+           unnest($8::bigint[]) AS delay_us, unnest($9::text[]) AS error,
+           unnest($10::text[]) AS error_class
 )
 UPDATE "zqschema"."zqprefix_outbox" o
 SET attempts = r.attempts, interrupted = r.interrupted, available_at = clock_timestamp() + r.delay_us * interval '1 microsecond',
-    last_error = r.error
+    last_error = r.error, error_class = r.error_class
 FROM r
 WHERE o.seq = ANY ($1::bigint[]) AND (o.shard IN (SELECT owned.shard FROM owned)) IS TRUE
       AND ($2::uuid[] IS NULL OR o.id = ANY ($2::uuid[])) AND o.seq = r.seq

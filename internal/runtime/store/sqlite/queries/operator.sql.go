@@ -27,7 +27,7 @@ const copyFromDead = `-- name: CopyFromDead :exec
 INSERT INTO "zqprefix_outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, created_at, replays, policy)
 SELECT d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.created_at, d.replays + 1,
        CASE WHEN p.value GLOB 'origin=*' THEN p.value ELSE rtrim('origin=' || d.seq || ' ' || coalesce(p.value, '')) END
-FROM (SELECT id, shard, seq, type, version, topic, "key", payload, content_type, headers, causation_id, attempts, last_error, created_at, died_at, replays, policy FROM "zqprefix_outbox_dead" WHERE id IN (SELECT unhex(i.value) FROM json_each(CAST(?1 AS TEXT)) AS i)
+FROM (SELECT id, shard, seq, type, version, topic, "key", payload, content_type, headers, causation_id, attempts, last_error, created_at, died_at, replays, policy, error_class FROM "zqprefix_outbox_dead" WHERE id IN (SELECT unhex(i.value) FROM json_each(CAST(?1 AS TEXT)) AS i)
   AND (CAST(?2 AS TEXT) = '[]' OR seq IN (SELECT s.value FROM json_each(CAST(?2 AS TEXT)) AS s))) AS d
 CROSS JOIN json_each('[' || replace(json_quote(d.policy), ' | ', '","') || ']') AS p
 ORDER BY CASE WHEN p.value GLOB 'origin=*' THEN CAST(substr(p.value, 8) AS INTEGER) ELSE d.seq END
@@ -358,6 +358,7 @@ func (q *Queries) FindEvents(ctx context.Context, p query.FindEventsParams) ([]*
 		Attempts    int64
 		Replays     int64
 		LastError   string
+		ErrorClass  string
 		At          int64
 		CreatedAt   int64
 		NextAt      int64
@@ -368,8 +369,8 @@ func (q *Queries) FindEvents(ctx context.Context, p query.FindEventsParams) ([]*
 	columns := []any{
 		&c.Shard, &c.Seq, &c.ID, &c.Type, &c.Version, &c.Topic, &c.Key, &c.Payload,
 		&c.Size, &c.ContentType, &c.Headers, &c.CausationID, &c.Attempts, &c.Replays,
-		&c.LastError, &c.At, &c.CreatedAt, &c.NextAt, &c.Blocking, &c.OutboxSeq,
-		&c.Policy,
+		&c.LastError, &c.ErrorClass, &c.At, &c.CreatedAt, &c.NextAt, &c.Blocking,
+		&c.OutboxSeq, &c.Policy,
 	}
 	return query.Many(ctx, q.conn, q.statements.FindEvents(p), columns, func() *query.FindEventsRow {
 		return &query.FindEventsRow{
@@ -380,9 +381,10 @@ func (q *Queries) FindEvents(ctx context.Context, p query.FindEventsParams) ([]*
 			CausationID: convert.IDFromBytes(c.CausationID),
 			Attempts:    convert.IntFromInt64(c.Attempts),
 			Replays:     convert.IntFromInt64(c.Replays), LastError: c.LastError,
-			At: convert.TimeFromInt64(c.At), CreatedAt: convert.TimeFromInt64(c.CreatedAt),
-			NextAt:   convert.TimeFromInt64(c.NextAt),
-			Blocking: convert.BoolFromInt64(c.Blocking), OutboxSeq: c.OutboxSeq,
+			ErrorClass: c.ErrorClass, At: convert.TimeFromInt64(c.At),
+			CreatedAt: convert.TimeFromInt64(c.CreatedAt),
+			NextAt:    convert.TimeFromInt64(c.NextAt),
+			Blocking:  convert.BoolFromInt64(c.Blocking), OutboxSeq: c.OutboxSeq,
 			Policy: c.Policy,
 		}
 	})
@@ -411,14 +413,14 @@ func (s *Statements) FindEvents(p query.FindEventsParams) query.Statement {
 const findEvents = `-- name: FindEvents :many
 SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, CAST(f.size AS INTEGER) AS size, f.content_type, f.headers, f.causation_id,
        CAST(f.attempts AS INTEGER) AS attempts, CAST(f.replays AS INTEGER) AS replays, CAST(f.last_error AS TEXT) AS last_error,
-       CAST(f.at AS INTEGER) AS at, CAST(f.created_at AS INTEGER) AS created_at, CAST(f.next_at AS INTEGER) AS next_at,
+       CAST(f.error_class AS TEXT) AS error_class, CAST(f.at AS INTEGER) AS at, CAST(f.created_at AS INTEGER) AS created_at, CAST(f.next_at AS INTEGER) AS next_at,
        CAST(f.blocking AS INTEGER) AS blocking, CAST(f.outbox_seq AS INTEGER) AS outbox_seq, CAST(f.policy AS TEXT) AS policy
 FROM (
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
+           p.attempts, p.replays, p.last_error, p.error_class, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
-               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
+               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.error_class, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq, '' AS policy
         FROM "zqprefix_outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) <> '[]' AND e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i)
@@ -432,10 +434,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
+           p.attempts, p.replays, p.last_error, p.error_class, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
-               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
+               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.error_class, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq, '' AS policy
         FROM "zqprefix_outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) = '[]' AND CAST(?11 AS TEXT) <> '' AND e.key = CAST(?11 AS TEXT)
@@ -449,10 +451,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
+           p.attempts, p.replays, p.last_error, p.error_class, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
-               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
+               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.error_class, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq, '' AS policy
         FROM "zqprefix_outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) = '[]' AND CAST(?11 AS TEXT) = '' AND CAST(?8 AS TEXT) <> '' AND e.type = CAST(?8 AS TEXT)
@@ -466,10 +468,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
+           p.attempts, p.replays, p.last_error, p.error_class, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
-               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
+               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.error_class, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq, '' AS policy
         FROM "zqprefix_outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) = '[]' AND CAST(?11 AS TEXT) = '' AND CAST(?8 AS TEXT) = ''
@@ -483,10 +485,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
+           p.attempts, p.replays, p.last_error, p.error_class, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
-               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.died_at AS at, e.created_at,
+               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.error_class, e.died_at AS at, e.created_at,
                0 AS next_at, 1 AS blocking, e.died_at AS place, 0 AS outbox_seq, coalesce(e.policy, '') AS policy
         FROM "zqprefix_outbox" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND e.available_at = 9223372036854775807
@@ -500,10 +502,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
+           p.attempts, p.replays, p.last_error, p.error_class, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
-               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.created_at AS at, e.created_at,
+               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.error_class, e.created_at AS at, e.created_at,
                CASE WHEN e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN e.available_at ELSE 0 END AS next_at, 0 AS blocking,
                0 AS place, 0 AS outbox_seq, coalesce(e.policy, '') AS policy -- pending events come by seq alone
         FROM "zqprefix_outbox" e
@@ -517,10 +519,10 @@ FROM (
         ORDER BY e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
+           p.attempts, p.replays, p.last_error, p.error_class, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
-               e.content_type, e.headers, e.causation_id, 0 AS attempts, 0 AS replays, '' AS last_error, e.due_at AS at, e.due_at AS created_at,
+               e.content_type, e.headers, e.causation_id, 0 AS attempts, 0 AS replays, '' AS last_error, '' AS error_class, e.due_at AS at, e.due_at AS created_at,
                e.due_at AS next_at, 0 AS blocking, e.due_at AS place, 0 AS outbox_seq, '' AS policy
         FROM (SELECT d.number AS seq, d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.due_at,
                     NULL AS last_error FROM "zqprefix_outbox_delayed" d) AS e
@@ -534,10 +536,10 @@ FROM (
         ORDER BY e.due_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
+           p.attempts, p.replays, p.last_error, p.error_class, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
-               e.content_type, e.headers, e.causation_id, e.attempts, 0 AS replays, '' AS last_error, e.sent_at AS at, e.created_at,
+               e.content_type, e.headers, e.causation_id, e.attempts, 0 AS replays, '' AS last_error, '' AS error_class, e.sent_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, 0 AS place, e.outbox_seq, '' AS policy -- published events come by number alone
         FROM (SELECT s.number AS seq, s.shard, s.id, s.type, s.version, s.topic, s.key, s.payload, s.content_type, s.headers, s.causation_id, s.attempts,
                     s.created_at, s.sent_at, NULL AS last_error, s.seq AS outbox_seq FROM "zqprefix_outbox_sent" s) AS e
@@ -557,14 +559,14 @@ ORDER BY f.place, f.seq LIMIT ?15
 const findEventsWithoutRetention = `-- name: FindEvents :many
 SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, CAST(f.size AS INTEGER) AS size, f.content_type, f.headers, f.causation_id,
        CAST(f.attempts AS INTEGER) AS attempts, CAST(f.replays AS INTEGER) AS replays, CAST(f.last_error AS TEXT) AS last_error,
-       CAST(f.at AS INTEGER) AS at, CAST(f.created_at AS INTEGER) AS created_at, CAST(f.next_at AS INTEGER) AS next_at,
+       CAST(f.error_class AS TEXT) AS error_class, CAST(f.at AS INTEGER) AS at, CAST(f.created_at AS INTEGER) AS created_at, CAST(f.next_at AS INTEGER) AS next_at,
        CAST(f.blocking AS INTEGER) AS blocking, CAST(f.outbox_seq AS INTEGER) AS outbox_seq, CAST(f.policy AS TEXT) AS policy
 FROM (
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
+           p.attempts, p.replays, p.last_error, p.error_class, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
-               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
+               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.error_class, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq, '' AS policy
         FROM "zqprefix_outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) <> '[]' AND e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i)
@@ -578,10 +580,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
+           p.attempts, p.replays, p.last_error, p.error_class, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
-               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
+               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.error_class, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq, '' AS policy
         FROM "zqprefix_outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) = '[]' AND CAST(?11 AS TEXT) <> '' AND e.key = CAST(?11 AS TEXT)
@@ -595,10 +597,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
+           p.attempts, p.replays, p.last_error, p.error_class, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
-               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
+               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.error_class, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq, '' AS policy
         FROM "zqprefix_outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) = '[]' AND CAST(?11 AS TEXT) = '' AND CAST(?8 AS TEXT) <> '' AND e.type = CAST(?8 AS TEXT)
@@ -612,10 +614,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
+           p.attempts, p.replays, p.last_error, p.error_class, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
-               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
+               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.error_class, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq, '' AS policy
         FROM "zqprefix_outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) = '[]' AND CAST(?11 AS TEXT) = '' AND CAST(?8 AS TEXT) = ''
@@ -629,10 +631,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
+           p.attempts, p.replays, p.last_error, p.error_class, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
-               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.died_at AS at, e.created_at,
+               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.error_class, e.died_at AS at, e.created_at,
                0 AS next_at, 1 AS blocking, e.died_at AS place, 0 AS outbox_seq, coalesce(e.policy, '') AS policy
         FROM "zqprefix_outbox" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND e.available_at = 9223372036854775807
@@ -646,10 +648,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
+           p.attempts, p.replays, p.last_error, p.error_class, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
-               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.created_at AS at, e.created_at,
+               e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.error_class, e.created_at AS at, e.created_at,
                CASE WHEN e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN e.available_at ELSE 0 END AS next_at, 0 AS blocking,
                0 AS place, 0 AS outbox_seq, coalesce(e.policy, '') AS policy -- pending events come by seq alone
         FROM "zqprefix_outbox" e
@@ -663,10 +665,10 @@ FROM (
         ORDER BY e.seq LIMIT ?15) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
+           p.attempts, p.replays, p.last_error, p.error_class, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq, p.policy FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
                CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
-               e.content_type, e.headers, e.causation_id, 0 AS attempts, 0 AS replays, '' AS last_error, e.due_at AS at, e.due_at AS created_at,
+               e.content_type, e.headers, e.causation_id, 0 AS attempts, 0 AS replays, '' AS last_error, '' AS error_class, e.due_at AS at, e.due_at AS created_at,
                e.due_at AS next_at, 0 AS blocking, e.due_at AS place, 0 AS outbox_seq, '' AS policy
         FROM (SELECT d.number AS seq, d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.due_at,
                     NULL AS last_error FROM "zqprefix_outbox_delayed" d) AS e

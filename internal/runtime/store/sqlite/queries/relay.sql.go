@@ -18,14 +18,16 @@ func (q *Queries) BlockKey(ctx context.Context, p query.BlockKeyParams) (int64, 
 
 func (s *Statements) BlockKey(p query.BlockKeyParams) query.Statement {
 	return query.Bind(
-		s.blockKey, p.Attempts, p.LastError, p.Seq, convert.IDOrAnyToBytes(p.ID),
+		s.blockKey, p.Attempts, p.LastError, p.ErrorClass, p.Seq,
+		convert.IDOrAnyToBytes(p.ID),
 	)
 }
 
 const blockKey = `-- name: BlockKey :execrows
 UPDATE "zqprefix_outbox"
-SET attempts = ?1, interrupted = 0, available_at = 9223372036854775807, last_error = ?2, died_at = CAST(unixepoch('subsec') * 1000000 AS INTEGER)
-WHERE seq = ?3 AND (id = ?4 OR length(CAST(?4 AS BLOB)) = 0)
+SET attempts = ?1, interrupted = 0, available_at = 9223372036854775807, last_error = ?2, error_class = ?3,
+    died_at = CAST(unixepoch('subsec') * 1000000 AS INTEGER)
+WHERE seq = ?4 AND (id = ?5 OR length(CAST(?5 AS BLOB)) = 0)
 `
 
 // Detects a restored backup, in which the relay is unregistered or its lease has expired.
@@ -82,19 +84,20 @@ func (q *Queries) CopyToDead(ctx context.Context, p query.CopyToDeadParams) erro
 
 func (s *Statements) CopyToDead(p query.CopyToDeadParams) query.Statement {
 	return query.Bind(
-		s.copyToDead, p.Attempts, p.LastError, p.Seq, convert.IDOrAnyToBytes(p.ID),
+		s.copyToDead, p.Attempts, p.LastError, p.ErrorClass, p.Seq,
+		convert.IDOrAnyToBytes(p.ID),
 	)
 }
 
 const copyToDead = `-- name: CopyToDead :exec
 INSERT INTO "zqprefix_outbox_dead"
-    (id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, replays, policy)
+    (id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, error_class, created_at, replays, policy)
 SELECT id, shard, CASE WHEN policy GLOB 'origin=*' THEN CAST(substr(policy, 8) AS INTEGER) ELSE seq END, -- see CopyFromDead
        type, version, topic, key, payload, content_type, headers, causation_id, CAST(?1 AS INTEGER), CAST(?2 AS TEXT),
-       created_at, replays, CASE WHEN policy GLOB 'origin=*' THEN nullif(substr(policy, instr(policy || ' ', ' ') + 1), '') ELSE policy END
-FROM "zqprefix_outbox" o WHERE o.seq = ?3 AND (o.id = ?4 OR length(CAST(?4 AS BLOB)) = 0)
+       CAST(?3 AS TEXT), created_at, replays, CASE WHEN policy GLOB 'origin=*' THEN nullif(substr(policy, instr(policy || ' ', ' ') + 1), '') ELSE policy END
+FROM "zqprefix_outbox" o WHERE o.seq = ?4 AND (o.id = ?5 OR length(CAST(?5 AS BLOB)) = 0)
 ON CONFLICT (id, type, version) DO UPDATE
-SET attempts = excluded.attempts, last_error = excluded.last_error, died_at = excluded.died_at, replays = excluded.replays,
+SET attempts = excluded.attempts, last_error = excluded.last_error, error_class = excluded.error_class, died_at = excluded.died_at, replays = excluded.replays,
     (shard, topic, key, payload, content_type, headers, causation_id, created_at, seq, policy) = (
     SELECT iif(replaces, excluded.shard, shard), iif(replaces, excluded.topic, topic), iif(replaces, excluded.key, key),
         iif(replaces, excluded.payload, payload), iif(replaces, excluded.content_type, content_type), iif(replaces, excluded.headers, headers),
@@ -619,14 +622,15 @@ func (q *Queries) RetryEvent(ctx context.Context, p query.RetryEventParams) (int
 func (s *Statements) RetryEvent(p query.RetryEventParams) query.Statement {
 	return query.Bind(
 		s.retryEvent, p.Attempts, convert.BoolToInt64(p.Interrupted), p.DelayUs,
-		p.LastError, p.Seq, convert.IDOrAnyToBytes(p.ID),
+		p.LastError, p.ErrorClass, p.Seq, convert.IDOrAnyToBytes(p.ID),
 	)
 }
 
 const retryEvent = `-- name: RetryEvent :execrows
 UPDATE "zqprefix_outbox"
-SET attempts = ?1, interrupted = ?2, available_at = CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?3 AS INTEGER), last_error = ?4
-WHERE seq = ?5 AND (id = ?6 OR length(CAST(?6 AS BLOB)) = 0)
+SET attempts = ?1, interrupted = ?2, available_at = CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?3 AS INTEGER), last_error = ?4,
+    error_class = ?5
+WHERE seq = ?6 AND (id = ?7 OR length(CAST(?7 AS BLOB)) = 0)
 `
 
 // Returns the schema version of each feature.
