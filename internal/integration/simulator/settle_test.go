@@ -52,9 +52,6 @@ func (w *world) settle() {
 			}
 		}
 		for _, p := range problems {
-			if strings.Contains(p.Reason, "use inbox retry-now after a fix") {
-				p.Command = strings.Replace(p.Command, "inbox park", "inbox retry-now", 1)
-			}
 			w.follow(p)
 		}
 		// Status can report a fault for minutes after its repair, which is too long in real time.

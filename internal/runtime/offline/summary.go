@@ -105,13 +105,14 @@ func (st *Store) Summarise(
 	ctx context.Context, service *survey.Service, consumers []string, limit int,
 ) (Summary, error) {
 	var problems []survey.Problem
-	warn := func(reason string, err error) {
+	warn := func(kind survey.Kind, reason string, err error) {
 		problems = append(problems, survey.Problem{
-			Subject: "database", Reason: reason, Error: err.Error(), Command: "verify",
+			Kind: kind, Subject: "database", Reason: reason, Error: err.Error(), Command: "verify",
 		})
 	}
-	now, err := operation.Now(ctx, st.Store,
-		func(err error) { warn("a relay could not use this connection", err) })
+	now, err := operation.Now(ctx, st.Store, func(err error) {
+		warn(survey.UnusableConnection, "a relay could not use this connection", err)
+	})
 	if err == nil {
 		err = st.CheckServiceMigrations(ctx)
 	}
@@ -127,7 +128,7 @@ func (st *Store) Summarise(
 	}
 	err = reader.ReadHandlers(ctx, s)
 	if handlertx.IsDenied(err) {
-		warn("the status is incomplete", err)
+		warn(survey.IncompleteStatus, "the status is incomplete", err)
 	} else if err != nil {
 		return Summary{}, err
 	}

@@ -39,16 +39,17 @@ func (c *Consumer) readSuspects(ctx context.Context, store consumerstore.Store) 
 func (c Consumer) crashProblems(isJobSuspected bool) (all []Problem) {
 	for _, d := range c.suspects {
 		id := d.ID.String()
+		selection := " --consumer " + c.Name + " " + id
 		p := Problem{
+			Kind: CrashingMessage, Error: messageError(&d), Command: "inbox retry-now" + selection,
 			Reason: "message " + id + " may be crashing the process, and will be retried; if the " +
-				"log confirms that, park it, or use inbox retry-now after a fix",
-			Error: messageError(&d), Command: "inbox park --consumer " + c.Name + " " + id,
+				"log confirms that, fix the handler, or let its key continue without it: " +
+				"inbox park" + selection,
 			Page: "event?id=" + id,
 		}
 		if isJobSuspected {
 			p.Reason = "message " + id + " was interrupted by crashes, and will be retried; a " +
 				"job may have caused them, so see to that job first"
-			p.Command = "inbox show " + id
 		}
 		all = append(all, p)
 	}
@@ -94,7 +95,8 @@ func (q Queue) crashProblems() (all []Problem) {
 			Reason: fmt.Sprintf("job %s (%s) may be crashing the process: it has had %d attempts, "+
 				"and the latest were interrupted; if the log confirms that, cancel it, and use "+
 				"jobs replay after a fix", id, r.Type, endedAttempts(r)),
-			Error: r.Error, Command: "jobs cancel " + id, Page: "event?id=" + id, General: true,
+			Kind: CrashingJob, Error: r.Error, Command: "jobs cancel " + id,
+			Page: "event?id=" + id, General: true,
 		})
 	}
 	return all

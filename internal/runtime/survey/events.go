@@ -8,6 +8,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/census"
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/ordering"
+	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -21,8 +22,6 @@ type EventCount struct {
 	Holders int
 	Refused int    // the held keys whose event has failed, and is not dead
 	Refusal string // the error of one of those events, masked unless it has been cleaned
-	// Blocked describes those of the refused keys that a consumer holds or blocks.
-	Blocked BlockedKeys
 	// NeedsRelease is the error of an event that only another release's relay can encode, or "".
 	// Such an event does not count as refused.
 	NeedsRelease string
@@ -30,23 +29,31 @@ type EventCount struct {
 	Retrying bool
 
 	wasAnswered bool        // see the function of that name; it holds for one of the refused events
-	parked      int         // the refused keys whose event a consumer has given up on
 	refusedKey  BlockedKeys // the one whose event has the error Refusal
+	failing     BlockedKeys // the refused keys that a consumer holds while it retries
+	blocked     BlockedKeys // the refused keys whose event a consumer has given up on
+}
+
+// oneKey returns the single key that an event, message or job holds.
+func oneKey(key, tenant string, holder outbox.ID) BlockedKeys {
+	return BlockedKeys{count: 1, key: key, tenant: tenant, event: holder}
 }
 
 // BlockedKeys counts keys that wait for a consumer or an operator, and names one of them.
 type BlockedKeys struct {
-	count  int
-	key    string
-	tenant string    // of the event
-	event  outbox.ID // the event or job that holds that key
+	count    int
+	key      string
+	tenant   string    // of the event
+	event    outbox.ID // the event or job that holds that key
+	original outbox.ID // the event for which it is an independent consumer's copy, if any
 }
 
 func (b *BlockedKeys) add(other BlockedKeys) {
 	if b.count == 0 {
-		b.key, b.tenant, b.event = other.key, other.tenant, other.event
+		*b = other
+	} else {
+		b.count += other.count
 	}
-	b.count += other.count
 }
 
 // countEvents counts the events in one state. The limit is as for census.Count.
@@ -161,7 +168,7 @@ func (r *Reader) countHeldKeys(
 			held[e.Order()] = true
 			c.Holding++
 
-			key := BlockedKeys{1, e.Key, tenants.Of(e.TypeName(), e.Headers), e.ID}
+			key := oneKey(e.Key, tenants.Of(e.TypeName(), e.Headers), e.ID)
 			if isRefused(&e) && !needsRelease(&e) {
 				c.Refused++
 				c.wasAnswered = c.wasAnswered || wasAnswered(&e)
@@ -169,12 +176,13 @@ func (r *Reader) countHeldKeys(
 				c.refusedKey = key
 			}
 
-			isParked := e.ErrorClass == eventstore.ErrorBlocked
-			if isParked {
-				c.parked++
-			}
-			if isParked || e.ErrorClass == eventstore.ErrorHolding {
-				c.Blocked.add(key)
+			switch e.ErrorClass {
+			case eventstore.ErrorHolding:
+				c.failing.add(key)
+			case eventstore.ErrorBlocked:
+				origin, _ := relayed.OriginOf(&e.Message)
+				key.original = origin.ID
+				c.blocked.add(key)
 			}
 		}
 		read += len(page)

@@ -61,6 +61,7 @@ func hasMetServerFault(r *jobstore.Record) bool {
 
 func (j faultedJob) problem() Problem {
 	return Problem{
+		Kind: FaultedJob,
 		Reason: "a job is being retried without using attempts; repair the database, or cancel " +
 			"the job if it is the cause",
 		Error: j.error, Command: "jobs show " + j.id.String(), Page: "event?id=" + j.id.String(),

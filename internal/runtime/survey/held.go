@@ -24,15 +24,25 @@ const maxBlockers = 1000
 const onlyBlocking = "&blocking=yes"
 
 // heldProblem names the first of the keys that wait for an operator, with its blocker. The noun is
-// the kind of blocker, group is the group of its commands, and list is its list in the console.
-func (b BlockedKeys) heldProblem(noun, group, flags, list string) Problem {
+// the kind of blocker, group is the group of its commands, filter is the flag that selects all dead
+// work of the subject, and list is its list in the console.
+func (b BlockedKeys) heldProblem(kind Kind, noun, group, filter, list string) Problem {
 	id := b.event.String()
-	return Problem{
+	p := Problem{
+		Kind: kind, Key: b.key, Tenant: b.tenant, Page: list + onlyBlocking, Blocker: b.event,
 		Reason: fmt.Sprintf("keys held by a %s: %d; the first continues when you replay %s, or "+
 			"give it up with %s discard", noun, b.count, id, group),
-		Command: group + " replay " + flags + id, Key: b.key, Tenant: b.tenant,
-		Page: list + onlyBlocking, Blocker: b.event,
 	}
+	switch {
+	case b.count > 1:
+		p.Reason += "; the command replays all dead work here"
+		p.Command = group + " replay" + filter
+	case kind == HeldByMessage: // another consumer may have parked the same event
+		p.Command = group + " replay" + filter + " " + id
+	default:
+		p.Command = group + " replay " + id
+	}
+	return p
 }
 
 // findHeldKeys adds the topic's dead letters that hold their keys to held, and returns the first of
@@ -46,7 +56,7 @@ func (t *Topic) findHeldKeys(
 	tenants := operation.TenantsOf(store)
 	for _, e := range r.Events {
 		if e.Blocking {
-			t.heldByDead.add(BlockedKeys{1, e.Key, tenants.Of(e.TypeName(), e.Headers), e.ID})
+			t.heldByDead.add(oneKey(e.Key, tenants.Of(e.TypeName(), e.Headers), e.ID))
 			held.add(&e, true)
 		}
 	}
@@ -147,7 +157,7 @@ func (c *Consumer) findHeldKeys(ctx context.Context, store *parts.Store, s *Surv
 	tenants := operation.TenantsOf(store)
 	for _, m := range blocking {
 		if m.Blocking {
-			c.held.add(BlockedKeys{1, m.Key, tenants.Of(m.TypeName(), m.Headers), m.ID})
+			c.held.add(oneKey(m.Key, tenants.Of(m.TypeName(), m.Headers), m.ID))
 			continue
 		}
 		c.Blocking = max(0, c.Blocking-1)
@@ -174,7 +184,8 @@ func (q *Queue) findHeldKeys(ctx context.Context, store *parts.Store) error {
 	found, err := store.Jobs.List(ctx, jobstore.Page{After: first.Seq - 1, Limit: 1})
 	if len(found) > 0 && found[0].Seq == first.Seq {
 		tenant := operation.TenantsOf(store).Of("", jobrows.ValuesOf(found[0].Headers))
-		q.held = BlockedKeys{len(holds), first.Key, tenant, found[0].ID}
+		q.held = oneKey(first.Key, tenant, found[0].ID)
+		q.held.count = len(holds)
 	}
 	return err
 }

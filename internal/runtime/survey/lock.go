@@ -84,19 +84,23 @@ func silence(process string) string {
 // explainAbsences corrects the problems which say that a role is not running.
 func (s *Survey) explainAbsences(all []Problem) []Problem {
 	var kept []Problem
+	kind := DatabaseLocked
 	cause, effect := s.Lock, "it cannot progress while the database is locked"
 	if s.CommitsWait {
+		kind = CommitsAreWaiting
 		cause, effect = StandbyReason, "it cannot progress while commits wait"
 	}
 	if cause != "" {
-		kept = []Problem{{Subject: "database", Reason: cause, Command: "status", General: true}}
+		kept = []Problem{{
+			Kind: kind, Subject: "database", Reason: cause, Command: "status", General: true,
+		}}
 	}
 
 	for _, p := range all {
 		role, _, _ := strings.Cut(p.Command, " ")
 		switch silent := s.silentProcess(role); {
 		case cause != "" && p.isSymptom():
-			p.Reason, p.Command = effect, "status"
+			p.Kind, p.Reason, p.Command = kind, effect, "status"
 		case silent != "" && role != "consume": // a consumer knows which process ran it
 			p.Reason += silence(silent)
 		}

@@ -98,7 +98,9 @@ func (s *Survey) lossProblems() (all []Problem) {
 		}
 	}
 	for _, l := range losses {
-		all = append(all, Problem{Subject: "broker", Reason: l.String(), Command: "verify"})
+		all = append(all, Problem{
+			Kind: LostMessages, Subject: "broker", Reason: l.String(), Command: "verify",
+		})
 	}
 	return all
 }

@@ -93,13 +93,13 @@ func messageError(d *inboxstore.DeadMessage) string {
 func (c Consumer) heldBy(cause *inboxstore.DeadMessage) Problem {
 	id := cause.ID.String()
 	state := "has failed or not ended; replay it after a fix, or skip it with inbox park"
-	command := "inbox replay --consumer " + c.Name + " " + id
+	kind, command := FailedReplay, "inbox replay --consumer "+c.Name+" "+id
 	if inProgress(cause) {
-		state, command = "is in progress", "inbox show "+id
+		kind, state, command = PendingReplays, "is in progress", "inbox show "+id
 	}
 	return Problem{
 		Reason: "later replays of its key wait for message " + id + ", whose replay " + state,
-		Error:  messageError(cause), Command: command, Page: "event?id=" + id,
+		Kind:   kind, Error: messageError(cause), Command: command, Page: "event?id=" + id,
 	}
 }
 
@@ -119,7 +119,7 @@ func (c Consumer) replayProblems() (all []Problem) {
 		reason = "has " + reservedKey
 	}
 	return []Problem{{
-		Reason:  "replays are pending; the next " + reason,
+		Kind: PendingReplays, Reason: "replays are pending; the next " + reason,
 		Command: "inbox show " + next.ID.String(), Page: "event?id=" + next.ID.String(),
 	}}
 }

@@ -69,7 +69,7 @@ func (s *Survey) slowHandlerProblems() (all []Problem) {
 
 func (h SlowHandler) problem() Problem {
 	p := Problem{
-		Subject: "consumer " + h.Consumer, General: true,
+		Kind: HandlerIsStuck, Subject: "consumer " + h.Consumer, General: true,
 		Reason: fmt.Sprintf("a handler of %s has been running for %s in process %s",
 			h.Type, operation.Age(h.Age), h.Process),
 		Command: "consume " + h.Consumer,
@@ -83,7 +83,7 @@ func (h SlowHandler) problem() Problem {
 		p.Reason += "; release the lock or repair the service that the handler waits for, or " +
 			"enlarge the pool if it waits for a connection. After " + timeout +
 			" the attempt fails, and inbox park can then free the message's key"
-		p.Command = "inbox list --waiting --consumer " + h.Consumer
+		p.Kind, p.Command = HandlerIsSlow, "inbox list --waiting --consumer "+h.Consumer
 	}
 	return p
 }

@@ -83,7 +83,7 @@ func (s *Survey) explainLag(all []Problem) []Problem {
 		return all
 	}
 
-	lag := Problem{Subject: "database", Command: "status", General: true}
+	lag := Problem{Kind: StandbyBehind, Subject: "database", Command: "status", General: true}
 	age := operation.Age(s.Standby.Age)
 	if !s.Standby.IsBehind {
 		lag.Reason = "this standby has applied no change for " + age + ", so it may be behind " +

@@ -45,38 +45,46 @@ const (
 	pruningReason = "pruning is failing, or --pause-maintenance is set; see the log"
 )
 
-var troubleReasons = map[Trouble]string{
-	"down":     "the store cannot be reached; the log has the error",
-	ReadOnly:   "the store refuses writes",
-	Stalled:    "the store's handlers make no progress, as behind a lock, so its messages wait",
-	Missing:    "the store has left the list, so its work has stopped" + listOrRetire,
-	Unlisted:   "messages are refused because the store is not listed" + listOrRetire,
-	Overdue:    "the store is still suspended after the stated time; list its URL or a later time",
-	NotPruning: pruningReason,
+// troubleProblems has the problem of each trouble, without its subject.
+var troubleProblems = map[Trouble]struct {
+	kind            Kind
+	command, reason string
+}{
+	"down":   {StoreDown, "verify", "the store cannot be reached; the log has the error"},
+	ReadOnly: {StoreReadOnly, "verify", "the store refuses writes"},
+	Stalled: {StoreStalled, "status",
+		"the store's handlers make no progress, as behind a lock, so its messages wait"},
+	Missing: {StoreMissing, "status",
+		"the store has left the list, so its work has stopped" + listOrRetire},
+	Unlisted: {StoreUnlisted, "status",
+		"messages are refused because the store is not listed" + listOrRetire},
+	Overdue: {StoreOverdue, "status",
+		"the store is still suspended after the stated time; list its URL or a later time"},
+	NotPruning: {PruningFails, "verify", pruningReason},
 
-	OfList:     "the list of stores cannot be read; the log has the error",
-	OfMessages: "messages are refused because their store is unknown; the log has the errors",
-	OfRequests: "requests get 503 because ForRequest is failing; the log has the error",
-	OfConnections: "the budget of connections is exhausted; raise stores.Config.Connections or " +
-		"the server's limit",
+	OfList: {StoreListFails, "verify", "the list of stores cannot be read; the log has the error"},
+	OfMessages: {StoreUnknown, "verify",
+		"messages are refused because their store is unknown; the log has the errors"},
+	OfRequests: {StoreLookupFails, "verify",
+		"requests get 503 because ForRequest is failing; the log has the error"},
+	OfConnections: {ConnectionsLacking, "verify", "the budget of connections is exhausted; " +
+		"raise stores.Config.Connections or the server's limit"},
 }
 
-func (t Trouble) problem(p Process) Problem {
-	reason := cmp.Or(troubleReasons[t], "the store is "+string(t)+"; the log has the error")
-	problem := Problem{Subject: "process " + p.Name, Reason: reason, Command: "verify"}
-	if t == Missing || t == Unlisted || t == Overdue || t == Stalled {
-		problem.Command = "status"
+func (t Trouble) problem(subject string) Problem {
+	known := troubleProblems[t]
+	return Problem{
+		Kind: cmp.Or(known.kind, StoreNotReady), Subject: subject,
+		Reason:  cmp.Or(known.reason, "the store is "+string(t)+"; the log has the error"),
+		Command: cmp.Or(known.command, "verify"), General: t != NotPruning,
 	}
-	problem.General = t != NotPruning
-	return problem
 }
 
 // MissingStore returns the problem of a store that has left the list, if no process reports it.
 func MissingStore(name string) Problem {
-	return Problem{
-		Store: name, Subject: "store " + name, Reason: troubleReasons[Missing], Command: "status",
-		General: true,
-	}
+	p := Missing.problem("store " + name)
+	p.Store = name
+	return p
 }
 
 // troubles returns a problem for each distinct trouble that running processes report.
@@ -86,7 +94,7 @@ func (s *Survey) troubles(of func(StoresReport) []Trouble) (all []Problem) {
 		for _, t := range of(p.Stores) {
 			if !seen[t] {
 				seen[t] = true
-				all = append(all, t.problem(p))
+				all = append(all, t.problem("process "+p.Name))
 			}
 		}
 	}
@@ -122,7 +130,7 @@ func (s *Survey) ServiceProblems(listed []string) (all []Problem) {
 	}
 	for _, consumer := range slices.Sorted(maps.Keys(waits)) {
 		all = append(all, Problem{
-			Subject: "consumer " + consumer, Command: "verify", General: true,
+			Kind: RefusedMessages, Subject: "consumer " + consumer, Command: "verify", General: true,
 			Reason: "refused messages wait with the broker for " + operation.Age(waits[consumer]) +
 				"; other stores wait too once those messages fill the consumer's memory",
 		})

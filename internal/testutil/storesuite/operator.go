@@ -30,6 +30,7 @@ var operatorTests = map[string]storeTest{
 	"one version of a fact is replayed or discarded": testSingleLetters,
 	"a dead letter gets another payload":             testEdit,
 	"an event that waits is tried at once":           testRetryEvents,
+	"each error keeps its own class":                 testErrorClasses,
 	"what operators did is kept":                     testActions,
 	"owners of shards are known":                     testListShards,
 	"counts have a limit":                            testCountLimit,

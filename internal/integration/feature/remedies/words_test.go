@@ -1,0 +1,77 @@
+//go:build servers
+
+package remedies
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
+	"github.com/outboxgen/outboxgen/internal/runtime/jobrows"
+	"github.com/outboxgen/outboxgen/internal/runtime/received"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// ownErrors are the texts of errors that mean something if the runtime reports them.
+var ownErrors = []string{
+	"encode: it needs a release that has the schema", "attempt 1 began and has not ended",
+	"the message is too large", "a consumer blocks the key until the event succeeds",
+	inbox.ErrBlocked.Error(), delivery.ErrDelayed.Error(), inbox.ErrUnknownVersion.Error(),
+	inbox.ErrInterrupted.Error(), received.FormatReplay(1), jobrows.CrashError,
+	"waiting for its OnDead hook after: no rates",
+}
+
+func TestStatusDoesNotDependOnTheWordsOfAnError(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		cause func(error) cause
+		want  string
+	}{
+		"without a broker": {func(err error) cause {
+			return local(handlerFails(err, inbox.PolicyDefault, "a"))
+		}, "refused_events"},
+		"dead letter": {func(err error) cause {
+			return onKafka(publishFails(outbox.Permanent(err), "a"))
+		}, "dead_letters held_by_dead_letter"},
+		"waiting message": {func(err error) cause {
+			return onKafka(handlerFails(err, inbox.PolicyDefault, "a"))
+		}, "waiting_messages"},
+		"parked message": {func(err error) cause {
+			return onKafka(handlerFails(outbox.Permanent(err), inbox.PolicyDefault, "a"))
+		}, "held_by_message parked_messages"},
+		"job": {func(err error) cause { return local(jobsFail(err, "a")) }, "retrying_jobs"},
+	} {
+		for n, text := range ownErrors {
+			t.Run(fmt.Sprint(name, "/", n), func(t *testing.T) {
+				c.cause(errors.New(text))(t, func(t *testing.T, i incident) {
+					i.await(func() error { return checkAdvice(t, i, text, c.want) })
+				})
+			})
+		}
+	}
+}
+
+// checkAdvice returns an error unless status reports exactly the wanted kinds, shows the text of
+// the error, and advises nothing that only another error would justify.
+func checkAdvice(t *testing.T, i incident, text, want string) error {
+	_, all := findProblem(t, i, "")
+	var kinds []string
+	isShown := false
+	for _, p := range all {
+		kinds = append(kinds, string(p.Kind))
+		isShown = isShown || strings.Contains(p.Error, text)
+		if strings.Contains(p.Reason, "release") || strings.Contains(p.Reason, "large") {
+			return fmt.Errorf("status advises: %s", p.Reason)
+		}
+	}
+
+	slices.Sort(kinds)
+	if got := strings.Join(kinds, " "); got != want || !isShown {
+		return fmt.Errorf("got %+v, want %s with the error %q", all, want, text)
+	}
+	return nil
+}
