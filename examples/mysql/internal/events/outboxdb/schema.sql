@@ -164,6 +164,15 @@ ALTER TABLE `outbox_key` ADD COLUMN place BIGINT NOT NULL DEFAULT 0, ADD COLUMN 
 
 UPDATE `outbox_schema` SET version = 3 WHERE feature = 'outbox';
 
+-- Records what kind of failure the last error of an event describes, so that the status command
+-- need not interpret its words. The column has a class and a checksum of that error, which shows
+-- whether an older release has since replaced the error.
+ALTER TABLE `outbox` ADD COLUMN error_class VARBINARY(32) NOT NULL DEFAULT '';
+
+ALTER TABLE `outbox_dead` ADD COLUMN error_class VARBINARY(32) NOT NULL DEFAULT '';
+
+UPDATE `outbox_schema` SET version = 4 WHERE feature = 'outbox';
+
 -- Creates the inbox. A consumer records each event here, in the transaction of its handler, so a
 -- second delivery of the event has no effect.
 

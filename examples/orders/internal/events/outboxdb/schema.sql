@@ -350,6 +350,14 @@ EXCEPTION WHEN feature_not_supported OR invalid_parameter_value THEN
 END
 $lz4$;
 
+-- Records what kind of failure the last error of an event describes, so that the status command
+-- need not interpret its words. The column has a class and a checksum of that error, which shows
+-- whether an older release has since replaced the error.
+ALTER TABLE "outbox" ADD COLUMN error_class text NOT NULL DEFAULT '';
+ALTER TABLE "outbox_dead" ADD COLUMN error_class text NOT NULL DEFAULT '';
+
+UPDATE "outbox_schema" SET version = 7 WHERE feature = 'outbox';
+
 -- Creates the inbox. A consumer records each event here, in the transaction of its handler, so a
 -- second delivery of the event has no effect.
 

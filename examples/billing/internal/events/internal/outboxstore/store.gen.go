@@ -29,7 +29,7 @@ var catalogue = sqlitestore.NewCatalogue(store.Settings{
 	Tables: store.Tables{
 		Migrations: "db/migrations",
 		Versions: []store.Version{
-			{Feature: "outbox", Version: 4},
+			{Feature: "outbox", Version: 5},
 			{Feature: "inbox", Version: 5},
 		},
 		Indexes: []string{

@@ -590,6 +590,49 @@ $rights$;
 
 UPDATE "outbox_schema" SET version = 6 WHERE feature = 'outbox';
 `},
+	{Feature: "outbox", Version: 7, SQL: `
+-- Locks the tables that this migration changes. It takes all the locks or none, so it cannot
+-- deadlock with a running service, and waiting transactions proceed between its attempts. The
+-- lock_timeout of the session limits the total wait.
+DO $lock$
+DECLARE
+    tables   text[] := ARRAY['"outbox"', '"outbox_dead"'];
+    setting  CONSTANT text := current_setting('lock_timeout');
+    deadline CONSTANT timestamptz := clock_timestamp() + NULLIF(setting::interval, interval '0');
+    wait_ms  integer := 100;
+    wanted   text;
+BEGIN
+    LOOP
+        BEGIN
+            PERFORM set_config('lock_timeout', wait_ms::text, true);
+            FOREACH wanted IN ARRAY tables LOOP
+                EXECUTE format('LOCK TABLE %s IN ACCESS EXCLUSIVE MODE', wanted);
+                PERFORM set_config('lock_timeout', '20', true);
+            END LOOP;
+            EXIT;
+        EXCEPTION WHEN lock_not_available THEN
+            IF clock_timestamp() >= deadline THEN
+                RAISE;
+            END IF;
+            -- Start with the busy table next time, and wait longer, because autovacuum releases its
+            -- lock only after deadlock_timeout.
+            tables := wanted || array_remove(tables, wanted);
+            wait_ms := wait_ms + 100;
+            PERFORM pg_sleep(0.1);
+        END;
+    END LOOP;
+    PERFORM set_config('lock_timeout', setting, true);
+END
+$lock$;
+
+-- Records what kind of failure the last error of an event describes, so that the status command
+-- need not interpret its words. The column has a class and a checksum of that error, which shows
+-- whether an older release has since replaced the error.
+ALTER TABLE "outbox" ADD COLUMN error_class text NOT NULL DEFAULT '';
+ALTER TABLE "outbox_dead" ADD COLUMN error_class text NOT NULL DEFAULT '';
+
+UPDATE "outbox_schema" SET version = 7 WHERE feature = 'outbox';
+`},
 	{Feature: "inbox", Version: 1, SQL: `
 -- Creates the inbox. A consumer records each event here, in the transaction of its handler, so a
 -- second delivery of the event has no effect.

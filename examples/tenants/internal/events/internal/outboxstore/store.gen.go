@@ -35,7 +35,7 @@ var catalogue = pgstore.NewCatalogue(store.Settings{
 	Tables: store.Tables{
 		Migrations: "",
 		Versions: []store.Version{
-			{Feature: "outbox", Version: 6},
+			{Feature: "outbox", Version: 7},
 			{Feature: "inbox", Version: 5},
 			{Feature: "jobs", Version: 4},
 			{Feature: "idempotency", Version: 2},

@@ -30,7 +30,7 @@ var catalogue = pgstore.NewCatalogue(store.Settings{
 	Tables: store.Tables{
 		Migrations: "migrations",
 		Versions: []store.Version{
-			{Feature: "outbox", Version: 6},
+			{Feature: "outbox", Version: 7},
 			{Feature: "jobs", Version: 4},
 		},
 		Names: []string{

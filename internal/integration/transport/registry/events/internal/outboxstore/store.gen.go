@@ -29,7 +29,7 @@ var catalogue = pgstore.NewCatalogue(store.Settings{
 	Tables: store.Tables{
 		Migrations: "migrations",
 		Versions: []store.Version{
-			{Feature: "outbox", Version: 6},
+			{Feature: "outbox", Version: 7},
 			{Feature: "inbox", Version: 5},
 		},
 		Names: []string{

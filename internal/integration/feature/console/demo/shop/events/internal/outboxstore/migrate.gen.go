@@ -215,6 +215,15 @@ FROM "outbox_dead";
 
 UPDATE "outbox_schema" SET version = 4 WHERE feature = 'outbox';
 `},
+	{Feature: "outbox", Version: 5, SQL: `
+-- Records what kind of failure the last error of an event describes, so that the status command
+-- need not interpret its words. The column has a class and a checksum of that error, which shows
+-- whether an older release has since replaced the error.
+ALTER TABLE "outbox" ADD COLUMN error_class TEXT NOT NULL DEFAULT '';
+ALTER TABLE "outbox_dead" ADD COLUMN error_class TEXT NOT NULL DEFAULT '';
+
+UPDATE "outbox_schema" SET version = 5 WHERE feature = 'outbox';
+`},
 	{Feature: "inbox", Version: 1, SQL: `
 -- Creates the inbox. A consumer records each event here, in the transaction of its handler, so a
 -- second delivery of the event has no effect.

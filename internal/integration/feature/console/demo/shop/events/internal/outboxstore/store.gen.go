@@ -31,7 +31,7 @@ var catalogue = sqlitestore.NewCatalogue(store.Settings{
 	Tables: store.Tables{
 		Migrations: "",
 		Versions: []store.Version{
-			{Feature: "outbox", Version: 4},
+			{Feature: "outbox", Version: 5},
 			{Feature: "inbox", Version: 5},
 			{Feature: "retention", Version: 2},
 			{Feature: "jobs", Version: 4},
