@@ -25,7 +25,7 @@ func (c Consumer) problems(isJobSuspected bool) (all []Problem) {
 			Kind: ParkedMessages, Reason: c.Dead.describe("parked or blocking messages"),
 			Error: c.Dead.Error, Command: "inbox replay" + flag, Page: list,
 		}
-		all = append(all, c.unlessRemoved(parked, "inbox discard"))
+		all = append(all, c.unlessRemoved(parked, OrphanedParked, "inbox discard"))
 	}
 	if c.held.count > 0 && !c.removed {
 		held := c.held.heldProblem(HeldByMessage, "failed message", "inbox", flag, list)
@@ -39,7 +39,7 @@ func (c Consumer) waitingProblem() Problem {
 		Kind: WaitingMessages, Reason: c.Waiting.describe("waiting messages"),
 		Error: c.Waiting.Error, Command: "inbox retry-now --consumer " + c.Name,
 		Page: "waiting?consumer=" + url.QueryEscape(c.Name), Blocker: c.firstWaiting,
-	}, "inbox discard --waiting")
+	}, OrphanedWaiting, "inbox discard --waiting")
 
 	if c.isReserved {
 		p.Reason += "; the oldest has " + reservedKey
@@ -50,9 +50,9 @@ func (c Consumer) waitingProblem() Problem {
 }
 
 // unlessRemoved returns p, or advises a discard if this release would not carry out p's command.
-func (c Consumer) unlessRemoved(p Problem, discard string) Problem {
+func (c Consumer) unlessRemoved(p Problem, kind Kind, discard string) Problem {
 	if c.removed {
-		p.Kind, p.Command = OrphanedMessages, discard+" --consumer "+c.Name
+		p.Kind, p.Command = kind, discard+" --consumer "+c.Name
 		p.Reason += "; this release does not have the consumer; discard them unless another runs it"
 	}
 	return p

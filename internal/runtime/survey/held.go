@@ -35,7 +35,7 @@ func (b BlockedKeys) heldProblem(kind Kind, noun, group, filter, list string) Pr
 	}
 	switch {
 	case b.count > 1:
-		p.Reason += "; the command replays all dead work here"
+		p.Reason += "; the command also replays all the other dead work"
 		p.Command = group + " replay" + filter
 	case kind == HeldByMessage: // another consumer may have parked the same event
 		p.Command = group + " replay" + filter + " " + id

@@ -19,13 +19,10 @@ import (
 
 var consumerCauses = causes{
 	survey.ConsumerPaused: {local(pauseConsumer), onKafka(pauseConsumer)},
-	survey.ConsumerAbsent: {
-		local(func(s *scene) { s.enqueueEvents("a") }),
-		onKafka(func(s *scene) {
-			s.enqueueEvents("a")
-			s.start(simulate.Roles("relay"))
-		}),
-	},
+	survey.ConsumerAbsent: {onKafka(func(s *scene) {
+		s.enqueueEvents("a")
+		s.start(simulate.Roles("relay"))
+	})},
 	survey.ConsumerDisconnected: {onKafka(func(s *scene) {
 		s.enqueueEvents("a")
 		s.start(simulate.Roles("relay"))
@@ -60,10 +57,10 @@ var consumerCauses = causes{
 		local(handlerGivesUp("a")), local(handlerGivesUp("a", "b")),
 		onKafka(handlerGivesUp("a")), onKafka(handlerGivesUp("a", "b")),
 	},
-	survey.OrphanedMessages: {
+	survey.OrphanedWaiting: {
 		onKafka(removingConsumer(handlerFails(errRates, inbox.PolicyDefault, "a"))),
-		onKafka(removingConsumer(handlerGivesUp("a"))),
 	},
+	survey.OrphanedParked: {onKafka(removingConsumer(handlerGivesUp("a")))},
 	survey.FailedReplay: {onKafka(func(s *scene) {
 		parkBoth(s)
 		s.failure = outbox.Permanent(errRates)

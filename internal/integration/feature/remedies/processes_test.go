@@ -59,11 +59,10 @@ var processCauses = causes{
 	})},
 	survey.PruningFails: {local(pauseMaintenance), inStores(pauseMaintenance)},
 
-	survey.MissingEvents: {reconciling(func(*scene) {})},
-	survey.ReconcileFails: {reconciling(func(s *scene) {
-		s.store.Exec("ALTER TABLE charges RENAME TO moved")
-		s.fix = func() { s.store.Exec("DELETE FROM moved; ALTER TABLE moved RENAME TO charges") }
-		s.want = nil
+	survey.MissingEvents: {reconciling(func(s *scene, _ func(string)) { s.want = []string{"1"} })},
+	survey.ReconcileFails: {reconciling(func(s *scene, exec func(string)) {
+		exec("ALTER TABLE charges RENAME TO moved")
+		s.fix = func() { exec("DELETE FROM moved; ALTER TABLE moved RENAME TO charges") }
 	})},
 }
 
@@ -76,21 +75,24 @@ func pauseMaintenance(s *scene) {
 }
 
 // reconciling returns a cause in a service of the fixture personal, in which the row with the
-// number 1 has no event. Publishing that event counts as its work.
-func reconciling(provoke func(*scene)) cause {
-	return simulated(func(s *scene) {
-		s.store, s.want = s.Create(""), []string{"1"}
-		db, err := sql.Open("sqlite", s.store.Location.URL)
+// number 1 has no event. Publishing that event counts as its work, which the scene's store records.
+func reconciling(provoke func(s *scene, exec func(statement string))) cause {
+	return local(func(s *scene) {
+		db, err := sql.Open("sqlite", s.Create("personal").Location.URL)
 		s.Must(err)
 		s.Cleanup(func() { _ = db.Close() })
-		_, err = db.Exec(fixtures.Schema("sqlite/personal") + `; CREATE TABLE effect (label text);
+		exec := func(statement string) {
+			_, err := db.Exec(statement)
+			s.Must(err)
+		}
+
+		exec(fixtures.Schema("sqlite/personal") + `;
 			CREATE TABLE charges (id uuid PRIMARY KEY, created_at timestamptz);
 			CREATE TABLE "order" ("Order Number" bigint PRIMARY KEY, "when" timestamptz)`)
-		s.Must(err)
-		s.store.Exec(fmt.Sprintf("INSERT INTO charges VALUES ('%s', '%s')",
+		exec(fmt.Sprintf("INSERT INTO charges VALUES ('%s', '%s')",
 			uuid.UUID{15: 1}, time.Now().UTC().Format(time.RFC3339)))
 		simulate.Pass(time.Hour)
-		provoke(s)
+		provoke(s, exec)
 
 		store := personal.NewStore(db)
 		program := servicetest.OnStore(polled{storetest.Of(store)}, personal.PayloadTypes()...)

@@ -219,7 +219,7 @@ func (s *scene) enqueuePairs(keys []string, enqueue func(key string, n int)) {
 // transfer is a job with a key, which it holds while it is dead.
 type transfer struct {
 	Account string `json:"account"`
-	N       int    `json:"n"`
+	N       int64  `json:"n"`
 }
 
 var transferType = &jobs.Type{
@@ -234,7 +234,7 @@ func (a transfer) OutboxJob() jobs.Spec {
 func (s *scene) enqueueJob(key string, n int) {
 	s.Helper()
 	s.Must(s.store.Transact(s.Context(), func(tx *sql.Tx) error {
-		_, err := jobs.Enqueue(s.Context(), s.store.Store, tx, transfer{key, n})
+		_, err := jobs.Enqueue(s.Context(), s.store.Store, tx, transfer{key, int64(n)})
 		return err
 	}))
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/stores"
@@ -71,6 +72,7 @@ func (s *server) connect(url string) *sql.DB {
 	db, err := sql.Open("pgx", url)
 	s.must(err)
 	s.Cleanup(func() { _ = db.Close() })
+	db.SetMaxIdleConns(0) // the start of a standby restarts its primary
 	return db
 }
 
@@ -104,11 +106,19 @@ func (s *server) run(line string) string {
 		if err != nil {
 			return stores.Opened{}, err
 		}
-		return stores.Opened{Store: events.NewStore(db)}, nil
+		store := events.NewStore(db)
+		return stores.Opened{Store: store, Handlers: bind(store)}, nil
 	}
 
-	config := service.Config{Stores: &stores.Config{List: list, Open: open}}
+	config := service.Config{
+		Stores: &stores.Config{List: list, Open: open}, Handlers: bind(new(events.Store)),
+	}
 	return servicetest.Command(s, operate.Config{Service: config}, line)
+}
+
+// bind leaves the fixture's handlers to other programs.
+func bind(store *events.Store) binding.Set {
+	return binding.Set{Service: store.DeclaredHandlers().Service, Types: events.PayloadTypes()}
 }
 
 func (s *server) await(check func() error) {

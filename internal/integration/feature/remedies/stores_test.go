@@ -130,7 +130,8 @@ func stallStore(s *scene) {
 	})
 }
 
-// exhaustConnections has the program keep every connection that the budget gives it.
+// exhaustConnections has the program take every connection again and again. In between, the process
+// can write its report.
 func exhaustConnections(s *scene) {
 	pools := make(chan *sql.DB, 100)
 	s.start(func(c *service.Config) {
@@ -150,9 +151,12 @@ func exhaustConnections(s *scene) {
 		pool := <-pools
 		for range 8 {
 			go func() {
-				if conn, err := pool.Conn(s.Context()); err == nil {
-					_ = s.awaitFix(s.Context())
-					_ = conn.Close()
+				for ctx := s.Context(); ctx.Err() == nil && !s.isFixed(); {
+					if conn, err := pool.Conn(ctx); err == nil {
+						_ = simulate.Sleep(ctx, 5*time.Second)
+						_ = conn.Close()
+					}
+					_ = simulate.Sleep(ctx, 10*time.Second)
 				}
 			}()
 		}
