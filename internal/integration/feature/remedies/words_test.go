@@ -16,43 +16,60 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// ownErrors are the texts of errors that mean something if the runtime reports them.
-var ownErrors = []string{
-	"encode: it needs a release that has the schema", "attempt 1 began and has not ended",
-	"the message is too large", "a consumer blocks the key until the event succeeds",
-	inbox.ErrBlocked.Error(), delivery.ErrDelayed.Error(), inbox.ErrUnknownVersion.Error(),
-	inbox.ErrInterrupted.Error(), received.FormatReplay(1), jobrows.CrashError,
-	"waiting for its OnDead hook after: no rates",
-}
+// These are the texts of errors that mean something if the runtime reports them.
+var (
+	ofEvents = []string{
+		"encode: it needs a release that has the schema", "attempt 1 began and has not ended",
+		"the message is too large", "a consumer blocks the key until the event succeeds",
+		inbox.ErrBlocked.Error(), delivery.ErrDelayed.Error(),
+	}
+	ofMessages = []string{
+		inbox.ErrUnknownVersion.Error(), inbox.ErrInterrupted.Error(), received.FormatReplay(1),
+		"the bank says: " + inbox.ErrUnknownVersion.Error(),
+	}
+	ofJobs = []string{jobrows.CrashError, "waiting for its OnDead hook after: no rates"}
+)
 
 func TestStatusDoesNotDependOnTheWordsOfAnError(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
+	for want, c := range map[string]struct {
+		texts []string
 		cause func(error) cause
-		want  string
 	}{
-		"without a broker": {func(err error) cause {
+		"refused_events": {ofEvents, func(err error) cause {
 			return local(handlerFails(err, inbox.PolicyDefault, "a"))
-		}, "refused_events"},
-		"dead letter": {func(err error) cause {
-			return onKafka(publishFails(outbox.Permanent(err), "a"))
-		}, "dead_letters held_by_dead_letter"},
-		"waiting message": {func(err error) cause {
+		}},
+		"dead_letters held_by_dead_letter": {ofEvents, func(err error) cause {
+			return local(publishFails(outbox.Permanent(err), "a"))
+		}},
+		"waiting_messages": {ofMessages, func(err error) cause {
 			return onKafka(handlerFails(err, inbox.PolicyDefault, "a"))
-		}, "waiting_messages"},
-		"parked message": {func(err error) cause {
+		}},
+		"held_by_message parked_messages": {ofMessages, func(err error) cause {
 			return onKafka(handlerFails(outbox.Permanent(err), inbox.PolicyDefault, "a"))
-		}, "held_by_message parked_messages"},
-		"job": {func(err error) cause { return local(jobsFail(err, "a")) }, "retrying_jobs"},
+		}},
+		"retrying_jobs": {ofJobs, failingTwice},
 	} {
-		for n, text := range ownErrors {
-			t.Run(fmt.Sprint(name, "/", n), func(t *testing.T) {
+		for n, text := range c.texts {
+			t.Run(fmt.Sprint(want, "/", n), func(t *testing.T) {
 				c.cause(errors.New(text))(t, func(t *testing.T, i incident) {
-					i.await(func() error { return checkAdvice(t, i, text, c.want) })
+					i.await(func() error { return checkAdvice(t, i, text, want) })
 				})
 			})
 		}
 	}
+}
+
+// failingTwice has a job fail twice, after which a real crash would make it a suspect.
+func failingTwice(err error) cause {
+	return local(func(s *scene) {
+		s.failure = err
+		s.store.Job(1)
+		s.start(withoutRetries)
+		s.awaitRows(1, "job WHERE attempts = 1 AND state = 'ready'")
+		s.run(confirmed("jobs run-now --queue chores"))
+		s.awaitRows(1, "job WHERE attempts = 2 AND state = 'ready'")
+	})
 }
 
 // checkAdvice returns an error unless status reports exactly the wanted kinds, shows the text of
