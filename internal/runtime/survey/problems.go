@@ -14,7 +14,6 @@ import (
 // Problem is a reason why work is not progressing.
 type Problem struct {
 	Store   string `json:"store,omitzero"`
-	Kind    Kind   `json:"problem"`
 	Subject string `json:"subject"` // such as "queue billing"
 	Reason  string `json:"reason"`
 	Error   string `json:"error,omitzero"`  // masked unless it has been cleaned
@@ -25,6 +24,7 @@ type Problem struct {
 	General bool   `json:"-"`               // it can affect any key
 	// Blocker is the event, message or job for which later work of its key waits, if any.
 	Blocker outbox.ID `json:"blocker,omitzero"`
+	Kind    Kind      `json:"problem"`
 
 	isStall bool // the reason is a guess at why work has waited for long
 }

@@ -100,6 +100,7 @@ func reconciling(provoke func(s *scene, exec func(statement string))) cause {
 		s.command = func(line string) string { return servicetest.Command(s, program, line) }
 
 		relay := program.Service
+		relay.Handlers.Service = store.DeclaredHandlers().Service
 		relay.Roles, relay.Transport = []string{"relay"}, servicetest.Publishing(recorder{s})
 		relay.Logger = slog.New(slog.NewTextHandler(s.Output(), nil))
 		servicetest.Start(s, relay)

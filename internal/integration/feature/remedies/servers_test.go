@@ -78,7 +78,8 @@ func (s *server) connect(url string) *sql.DB {
 
 func (s *server) open(db postgresenv.Database) {
 	s.url, s.admin = db.URL, s.connect(db.URL+"&synchronous_commit=local")
-	s.exec(fixtures.Schema("postgresql/databasesql"))
+	s.exec(fixtures.Schema("postgresql/databasesql") +
+		"; CREATE TABLE charges (id uuid PRIMARY KEY, created_at timestamptz)")
 }
 
 func (s *server) openPrivate() (*postgresenv.Server, postgresenv.Database) {
