@@ -20,6 +20,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
+	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"
@@ -100,6 +101,7 @@ func reconciling(provoke func(s *scene, exec func(statement string))) cause {
 		s.command = func(line string) string { return servicetest.Command(s, program, line) }
 
 		relay := program.Service
+		relay.Metrics = droppedMetrics{} // a service reconciles only if it has metrics
 		relay.Handlers.Service = store.DeclaredHandlers().Service
 		relay.Roles, relay.Transport = []string{"relay"}, servicetest.Publishing(recorder{s})
 		relay.Logger = slog.New(slog.NewTextHandler(s.Output(), nil))
@@ -113,6 +115,10 @@ func rebuildCharge(
 	e.ID, err = uuid.Parse(key)
 	return e, err
 }
+
+type droppedMetrics struct{}
+
+func (droppedMetrics) Observe(metrics.Measurement) {}
 
 // recorder publishes an event by recording its key as an effect.
 type recorder struct{ scene *scene }
