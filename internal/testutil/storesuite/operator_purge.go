@@ -95,14 +95,17 @@ func testUnreachable(w *world) {
 	w.equal("at first", len(list()), 0)
 	report(eventstore.UnreachableTopic{
 		Topic: "things", For: time.Hour, Error: `no "stream" für \x`,
+		ErrorClass: eventstore.ErrorFull,
 	})
 	found := list()
 	if len(found) != 1 || found[0].For < time.Hour {
 		w.Fatalf("got %+v, want one topic that cannot be reached for an hour", found)
 	}
 	found[0].For = 0
-	w.equal("the topic", found[0],
-		eventstore.UnreachableTopic{Relay: relay, Topic: "things", Error: `no "stream" für \x`})
+	w.equal("the topic", found[0], eventstore.UnreachableTopic{
+		Relay: relay, Topic: "things", Error: `no "stream" für \x`,
+		ErrorClass: eventstore.ErrorFull,
+	})
 	report()
 	w.equal("when it can be reached again", len(list()), 0)
 	report(eventstore.UnreachableTopic{Topic: "things"})
