@@ -43,7 +43,7 @@ func TestQueriesSearch(t *testing.T) {
 			CASE WHEN i % 3 = 0 THEN randomblob(16) END, CASE WHEN i % 2 = 0 THEN i END
 		FROM number;
 		INSERT INTO app_outbox_dead SELECT id, shard, seq, type, version, topic, key, payload,
-			content_type, headers, causation_id, attempts, '', created_at, created_at, 0, NULL
+			content_type, headers, causation_id, attempts, '', created_at, created_at, 0, NULL, ''
 		FROM app_outbox;
 		INSERT INTO app_outbox_sent SELECT seq, shard, seq, id, type, version, topic, key, payload,
 			content_type, headers, causation_id, attempts, created_at, created_at
