@@ -159,7 +159,7 @@ func TestTheBacklogIsCounted(t *testing.T) {
 		w.exec(`UPDATE outbox SET created_at = created_at - 3 * 3600000000, available_at = 1
 			WHERE seq = 7`)
 		w.exec(`INSERT INTO outbox_dead SELECT id, shard, seq, type, version, 'others', key, payload,
-			content_type, headers, causation_id, attempts, '', created_at, created_at, 0, policy
+			content_type, headers, causation_id, attempts, '', created_at, created_at, 0, policy, ''
 			FROM outbox WHERE seq < 4`)
 		b := w.countBacklog(10)
 		w.equal("hours", b.Oldest.Truncate(time.Hour), 3*time.Hour)
