@@ -130,7 +130,8 @@ func (s *Survey) ServiceProblems(listed []string) (all []Problem) {
 	}
 	for _, consumer := range slices.Sorted(maps.Keys(waits)) {
 		all = append(all, Problem{
-			Kind: RefusedMessages, Subject: "consumer " + consumer, Command: "verify", General: true,
+			Kind: RefusedMessages, Subject: "consumer " + consumer, Command: "verify",
+			General: true,
 			Reason: "refused messages wait with the broker for " + operation.Age(waits[consumer]) +
 				"; other stores wait too once those messages fill the consumer's memory",
 		})

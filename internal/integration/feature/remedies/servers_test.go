@@ -28,8 +28,8 @@ import (
 var serverCauses = causes{
 	survey.SequenceBehind: {onPostgreSQL(func(s *server) {
 		s.open(postgresenv.New(s.T))
-		s.exec(`INSERT INTO outbox (seq, shard, id, type, version, topic, key, payload, content_type)
-			OVERRIDING SYSTEM VALUE
+		s.exec(`INSERT INTO outbox (seq, shard, id, type, version, topic, key, payload,
+			content_type) OVERRIDING SYSTEM VALUE
 			VALUES (5000, 0, gen_random_uuid(), 'a.b', 1, 'things', 'a', '{}', 'application/json')`)
 		s.isDone = "SELECT nextval('outbox_seq') > 5000"
 	})},
