@@ -98,7 +98,7 @@ func TestStatusSaysThatAnEventWaitsForANewerRelay(t *testing.T) {
 		store.Event(outbox.After(time.Hour), outbox.HoldingKey())
 		store.Exec("UPDATE outbox SET last_error = 'outboxregistry: encode charge.created@1: " +
 			"it needs a release with a newer schema.definition'")
-		w.Status().Has(`an event waits for a newer relay`, `events retry-now --topic charges`).
+		w.Status().Has(`an event waits for a newer relay`, `events list --topic charges`).
 			Lacks(`retry-now`)
 	})
 }

@@ -27,7 +27,7 @@ func (t Topic) problems(relayStarted bool) []Problem {
 	}
 	if t.NeedsRelease != "" {
 		all = append(all, Problem{
-			Kind: NeedsRelease, Error: t.NeedsRelease, Command: "events retry-now" + t.flag(),
+			Kind: NeedsRelease, Error: t.NeedsRelease, Command: "events list" + t.flag(),
 			Reason: "an event waits for a newer relay; deploy the release that enqueued it, or " +
 				"give up on it with events park",
 			Page: t.page("pending"),

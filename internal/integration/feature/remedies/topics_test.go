@@ -16,6 +16,9 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
+// errNeedsRelease has the delay that the schema registry's codec asks for.
+var errNeedsRelease = outbox.RetryAfter(outbox.Held(relayed.ErrNeedsRelease), 30*time.Second)
+
 var topicCauses = causes{
 	survey.NoRelay: {
 		local(func(s *scene) { s.enqueueEvents("a") }),
@@ -53,7 +56,7 @@ var topicCauses = causes{
 		s.fix, s.want = func() { s.store.Exec("DROP TRIGGER kept") }, []string{"1"}
 		s.start()
 	})},
-	survey.NeedsRelease: {onKafka(publishFails(outbox.Held(relayed.ErrNeedsRelease), "a"))},
+	survey.NeedsRelease: {onKafka(publishFails(errNeedsRelease, "a"))},
 	survey.DeadLetters: {
 		onKafka(publishFails(outbox.Permanent(errRates), "a", "b")),
 		onKafka(publishFails(outbox.Permanent(broker.TooLarge(errRates)), "a")),
