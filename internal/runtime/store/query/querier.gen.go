@@ -56,6 +56,7 @@ type Common interface {
 	EraseSent(ctx context.Context, p EraseSentParams) (int64, error)
 	FailWaitingMessage(ctx context.Context, p FailWaitingMessageParams) error
 	FindEvents(ctx context.Context, p FindEventsParams) ([]*FindEventsRow, error)
+	FindHandled(ctx context.Context, p FindHandledParams) ([]storage.ID, error)
 	FindInboxRecord(ctx context.Context, p FindInboxRecordParams) ([]bool, error)
 	FindJobHolder(ctx context.Context, uniqueKey storage.ID) ([]*FindJobHolderRow, error)
 	FindJobs(ctx context.Context, p FindJobsParams) ([]*FindJobsRow, error)
@@ -123,11 +124,12 @@ type Common interface {
 	LockReplays(ctx context.Context, numbers []int64) ([]int64, error)
 	LockStoredMessage(ctx context.Context, number int64) error
 	MarkReplay(ctx context.Context, p MarkReplayParams) (int64, error)
-	MeasureHolds(ctx context.Context, p MeasureHoldsParams) (*MeasureHoldsRow, error)
+	MeasureHolds(ctx context.Context, consumer string) (*MeasureHoldsRow, error)
 	NameStore(ctx context.Context, p NameStoreParams) error
 	NextJobOfKey(ctx context.Context, p NextJobOfKeyParams) ([]int64, error)
 	NextJobQueue(ctx context.Context, after string) ([]string, error)
 	ParkHeldMessages(ctx context.Context, numbers []int64) (int64, error)
+	ParkUnheldMessages(ctx context.Context, numbers []int64) (int64, error)
 	Peek(ctx context.Context, aheadUs int64) (*PeekRow, error)
 	PurgeActions(ctx context.Context, p PurgeActionsParams) (int64, error)
 	PurgeDead(ctx context.Context, p PurgeDeadParams) (int64, error)

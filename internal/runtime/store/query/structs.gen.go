@@ -400,6 +400,11 @@ type FindEventsRow struct {
 	OutboxSeq   int64 // only on MySQL and SQLite
 }
 
+type FindHandledParams struct {
+	EventIds []storage.ID
+	Consumer string
+}
+
 type FindInboxRecordParams struct {
 	Consumer string
 	EventID  storage.ID
@@ -1007,13 +1012,7 @@ type MarkReplayParams struct {
 	Version   int
 }
 
-type MeasureHoldsParams struct {
-	Holder   string
-	Consumer string
-}
-
 type MeasureHoldsRow struct {
-	Holds    int64
 	Messages int64
 	Bytes    int64
 }

@@ -384,26 +384,22 @@ const lockStoredMessage = `-- name: LockStoredMessage :exec
 UPDATE ` + "`" + `zqinbox_inbox_dead` + "`" + ` SET attempts = attempts WHERE number = ?
 `
 
-func (q *Queries) MeasureHolds(ctx context.Context, p query.MeasureHoldsParams) (*query.MeasureHoldsRow, error) {
+func (q *Queries) MeasureHolds(ctx context.Context, consumer string) (*query.MeasureHoldsRow, error) {
 	var c struct {
-		Holds    int64
 		Messages int64
 		Bytes    int64
 	}
-	columns := []any{&c.Holds, &c.Messages, &c.Bytes}
-	err := query.One(ctx, q.conn, q.statements.MeasureHolds(p), columns)
-	return &query.MeasureHoldsRow{
-		Holds: c.Holds, Messages: c.Messages, Bytes: c.Bytes,
-	}, err
+	columns := []any{&c.Messages, &c.Bytes}
+	err := query.One(ctx, q.conn, q.statements.MeasureHolds(consumer), columns)
+	return &query.MeasureHoldsRow{Messages: c.Messages, Bytes: c.Bytes}, err
 }
 
-func (s *Statements) MeasureHolds(p query.MeasureHoldsParams) query.Statement {
-	return query.Bind(s.measureHolds, p.Holder, p.Consumer)
+func (s *Statements) MeasureHolds(consumer string) query.Statement {
+	return query.Bind(s.measureHolds, consumer)
 }
 
 const measureHolds = `-- name: MeasureHolds :one
-SELECT (SELECT count(*) FROM ` + "`" + `zqinbox_inbox_hold` + "`" + ` h WHERE h.consumer = ?) AS holds, count(*) AS messages,
-       CAST(COALESCE(sum(length(d.payload)), 0) AS SIGNED) AS bytes
+SELECT count(*) AS messages, CAST(COALESCE(sum(length(d.payload)), 0) AS SIGNED) AS bytes
 FROM ` + "`" + `zqinbox_inbox_dead` + "`" + ` d WHERE d.consumer = ? AND d.waiting = 1 AND d.blocking
 `
 
@@ -425,6 +421,25 @@ WHERE d.number IN (/*SLICE:numbers*/?) AND ((d.blocking AND d.replaying AND d.re
     OR d.blocking AND (d.consumer, d.event_id) IN (SELECT g.consumer, g.event_id FROM (
         SELECT DISTINCT f.consumer, f.event_id
         FROM (SELECT i.head FROM ` + "`" + `zqinbox_inbox_hold` + "`" + ` i UNION ALL SELECT b.head FROM ` + "`" + `zqinbox_inbox_backoff` + "`" + ` b) AS h JOIN ` + "`" + `zqinbox_inbox_dead` + "`" + ` f ON f.number = h.head) AS g))
+`
+
+// Parks the blocked messages that ParkHeldMessages skips, once their sender has dropped them. A requested replay stays.
+func (q *Queries) ParkUnheldMessages(ctx context.Context, numbers []int64) (int64, error) {
+	return query.Count(ctx, q.conn, q.statements.ParkUnheldMessages(numbers))
+}
+
+func (s *Statements) ParkUnheldMessages(numbers []int64) query.Statement {
+	return query.Expand(
+		s.parkUnheldMessages, query.ListOf("numbers", numbers),
+	)
+}
+
+const parkUnheldMessages = `-- name: ParkUnheldMessages :execrows
+UPDATE ` + "`" + `zqinbox_inbox_dead` + "`" + ` d SET blocking = 0
+WHERE d.number IN (/*SLICE:numbers*/?) AND d.blocking AND NOT (d.blocking AND d.replaying AND d.replays = 0)
+  AND (d.consumer, d.event_id) NOT IN (SELECT g.consumer, g.event_id FROM (
+      SELECT DISTINCT f.consumer, f.event_id
+      FROM (SELECT i.head FROM ` + "`" + `zqinbox_inbox_hold` + "`" + ` i UNION ALL SELECT b.head FROM ` + "`" + `zqinbox_inbox_backoff` + "`" + ` b) AS h JOIN ` + "`" + `zqinbox_inbox_dead` + "`" + ` f ON f.number = h.head) AS g)
 `
 
 func (q *Queries) ReadHold(ctx context.Context, p query.ReadHoldParams) (*query.ReadHoldRow, error) {

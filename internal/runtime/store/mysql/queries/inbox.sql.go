@@ -138,6 +138,28 @@ const findCaused = `-- name: FindCaused :many
 SELECT seq FROM ` + "`" + `zqprefix_outbox` + "`" + ` FORCE INDEX (outbox_retry) WHERE causation_id = ? AND available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AND available_at < 9223372036854775807 AND (attempts > 0 OR last_error <> '') LIMIT 900
 `
 
+// Returns the events that the consumer has recorded.
+func (q *Queries) FindHandled(ctx context.Context, p query.FindHandledParams) ([]storage.ID, error) {
+	var c struct {
+		EID []byte
+	}
+	columns := []any{&c.EID}
+	return query.Many(ctx, q.conn, q.statements.FindHandled(p), columns, func() storage.ID {
+		return convert.IDFromBytes(c.EID)
+	})
+}
+
+func (s *Statements) FindHandled(p query.FindHandledParams) query.Statement {
+	return query.Expand(
+		s.findHandled, p.Consumer,
+		query.ListOf("event_ids", convert.IDsToBlobs(p.EventIds)),
+	)
+}
+
+const findHandled = `-- name: FindHandled :many
+SELECT i.event_id FROM ` + "`" + `zqinbox_inbox` + "`" + ` i WHERE i.consumer = ? AND i.event_id IN (/*SLICE:event_ids*/?)
+`
+
 // Returns a row if the consumer has recorded the event.
 func (q *Queries) FindInboxRecord(ctx context.Context, p query.FindInboxRecordParams) ([]bool, error) {
 	var c struct {

@@ -91,6 +91,7 @@ type Statements struct {
 	findDuplicateJob            string
 	findEvents                  string
 	findEventsWithoutRetention  string
+	findHandled                 string
 	findInboxRecord             string
 	findJobHolder               string
 	findJobs                    string
@@ -196,6 +197,7 @@ type Statements struct {
 	ownedShards                 string
 	owningService               string
 	parkHeldMessages            string
+	parkUnheldMessages          string
 	peek                        string
 	peekWithoutInbox            string
 	peekWithoutInboxJobs        string
@@ -337,6 +339,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		findDuplicateJob:            rename(findDuplicateJob),
 		findEvents:                  rename(findEvents),
 		findEventsWithoutRetention:  rename(findEventsWithoutRetention),
+		findHandled:                 rename(findHandled),
 		findInboxRecord:             rename(findInboxRecord),
 		findJobHolder:               rename(findJobHolder),
 		findJobs:                    rename(findJobs),
@@ -442,6 +445,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		ownedShards:                 rename(ownedShards),
 		owningService:               rename(owningService),
 		parkHeldMessages:            rename(parkHeldMessages),
+		parkUnheldMessages:          rename(parkUnheldMessages),
 		peek:                        rename(peek),
 		peekWithoutInbox:            rename(peekWithoutInbox),
 		peekWithoutInboxJobs:        rename(peekWithoutInboxJobs),

@@ -405,27 +405,23 @@ const lockStoredMessage = `-- name: LockStoredMessage :exec
 UPDATE "zqschema"."zqinbox_inbox_dead" SET attempts = attempts WHERE number = $1
 `
 
-func (q *Queries) MeasureHolds(ctx context.Context, p query.MeasureHoldsParams) (*query.MeasureHoldsRow, error) {
+func (q *Queries) MeasureHolds(ctx context.Context, consumer string) (*query.MeasureHoldsRow, error) {
 	var c struct {
-		Holds    int64
 		Messages int64
 		Bytes    int64
 	}
-	columns := []any{&c.Holds, &c.Messages, &c.Bytes}
-	err := One(ctx, q.conn, q.statements.MeasureHolds(p), columns)
-	return &query.MeasureHoldsRow{
-		Holds: c.Holds, Messages: c.Messages, Bytes: c.Bytes,
-	}, err
+	columns := []any{&c.Messages, &c.Bytes}
+	err := One(ctx, q.conn, q.statements.MeasureHolds(consumer), columns)
+	return &query.MeasureHoldsRow{Messages: c.Messages, Bytes: c.Bytes}, err
 }
 
-func (s *Statements) MeasureHolds(p query.MeasureHoldsParams) query.Statement {
-	return query.Bind(s.measureHolds, p.Holder, p.Consumer)
+func (s *Statements) MeasureHolds(consumer string) query.Statement {
+	return query.Bind(s.measureHolds, consumer)
 }
 
 const measureHolds = `-- name: MeasureHolds :one
-SELECT (SELECT count(*) FROM "zqschema"."zqinbox_inbox_hold" h WHERE h.consumer = $1) AS holds, count(*) AS messages,
-       CAST(COALESCE(sum(length(d.payload)), 0) AS bigint) AS bytes
-FROM "zqschema"."zqinbox_inbox_dead" d WHERE d.consumer = $2 AND d.blocking
+SELECT count(*) AS messages, CAST(COALESCE(sum(length(d.payload)), 0) AS bigint) AS bytes
+FROM "zqschema"."zqinbox_inbox_dead" d WHERE d.consumer = $1 AND d.blocking
 `
 
 // A blocked message without a hold is still with the broker, so it cannot be parked. Another version may head the hold.
@@ -443,6 +439,22 @@ UPDATE "zqschema"."zqinbox_inbox_dead" SET blocking = false, replaying = false, 
 WHERE number = ANY ($1::bigint[]) AND ((blocking AND replaying AND replays = 0) OR NOT blocking AND replays > 0
     OR blocking AND (consumer, event_id) IN (SELECT f.consumer, f.event_id
         FROM (SELECT i.head FROM "zqschema"."zqinbox_inbox_hold" i UNION ALL SELECT b.head FROM "zqschema"."zqinbox_inbox_backoff" b) AS h JOIN "zqschema"."zqinbox_inbox_dead" f ON f.number = h.head))
+`
+
+// Parks the blocked messages that ParkHeldMessages skips, once their sender has dropped them. A requested replay stays.
+func (q *Queries) ParkUnheldMessages(ctx context.Context, numbers []int64) (int64, error) {
+	return Count(ctx, q.conn, q.statements.ParkUnheldMessages(numbers))
+}
+
+func (s *Statements) ParkUnheldMessages(numbers []int64) query.Statement {
+	return query.Bind(s.parkUnheldMessages, numbers)
+}
+
+const parkUnheldMessages = `-- name: ParkUnheldMessages :execrows
+UPDATE "zqschema"."zqinbox_inbox_dead" SET blocking = false
+WHERE number = ANY ($1::bigint[]) AND (blocking AND NOT (blocking AND replaying AND replays = 0)) IS TRUE
+  AND (consumer, event_id) NOT IN (SELECT f.consumer, f.event_id
+      FROM (SELECT i.head FROM "zqschema"."zqinbox_inbox_hold" i UNION ALL SELECT b.head FROM "zqschema"."zqinbox_inbox_backoff" b) AS h JOIN "zqschema"."zqinbox_inbox_dead" f ON f.number = h.head)
 `
 
 func (q *Queries) ReadHold(ctx context.Context, p query.ReadHoldParams) (*query.ReadHoldRow, error) {

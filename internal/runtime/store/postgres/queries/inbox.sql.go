@@ -219,14 +219,9 @@ WHERE i.consumer = $1::text AND i.event_id > $2::uuid
 ORDER BY i.consumer, i.event_id LIMIT 1 OFFSET $3::integer
 `
 
-type FindHandledParams struct {
-	EventIds []storage.ID
-	Consumer string
-}
-
-// Follows LockEvents, whose own snapshot is older than its locks.
+// Returns the events that the consumer has recorded. A batch runs it after LockEvents, whose own snapshot is older than its locks.
 // types: event_ids []storage.ID
-func (q *Queries) FindHandled(ctx context.Context, p FindHandledParams) ([]storage.ID, error) {
+func (q *Queries) FindHandled(ctx context.Context, p query.FindHandledParams) ([]storage.ID, error) {
 	var c struct {
 		EID pgtype.UUID
 	}
@@ -236,7 +231,7 @@ func (q *Queries) FindHandled(ctx context.Context, p FindHandledParams) ([]stora
 	})
 }
 
-func (s *Statements) FindHandled(p FindHandledParams) query.Statement {
+func (s *Statements) FindHandled(p query.FindHandledParams) query.Statement {
 	return query.Bind(
 		s.findHandled, convert.IDsToTexts(p.EventIds), p.Consumer,
 	)

@@ -187,6 +187,7 @@ type Statements struct {
 	nextJobOfKey                             string
 	nextJobQueue                             string
 	parkHeldMessages                         string
+	parkUnheldMessages                       string
 	peek                                     string
 	peekWithoutInbox                         string
 	peekWithoutInboxJobs                     string
@@ -434,6 +435,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		nextJobOfKey:                             rename(nextJobOfKey),
 		nextJobQueue:                             rename(nextJobQueue),
 		parkHeldMessages:                         rename(parkHeldMessages),
+		parkUnheldMessages:                       rename(parkUnheldMessages),
 		peek:                                     rename(peek),
 		peekWithoutInbox:                         rename(peekWithoutInbox),
 		peekWithoutInboxJobs:                     rename(peekWithoutInboxJobs),

@@ -388,27 +388,23 @@ const lockStoredMessage = `-- name: LockStoredMessage :exec
 UPDATE "zqinbox_inbox_dead" SET attempts = attempts WHERE number = ?1
 `
 
-func (q *Queries) MeasureHolds(ctx context.Context, p query.MeasureHoldsParams) (*query.MeasureHoldsRow, error) {
+func (q *Queries) MeasureHolds(ctx context.Context, consumer string) (*query.MeasureHoldsRow, error) {
 	var c struct {
-		Holds    int64
 		Messages int64
 		Bytes    int64
 	}
-	columns := []any{&c.Holds, &c.Messages, &c.Bytes}
-	err := query.One(ctx, q.conn, q.statements.MeasureHolds(p), columns)
-	return &query.MeasureHoldsRow{
-		Holds: c.Holds, Messages: c.Messages, Bytes: c.Bytes,
-	}, err
+	columns := []any{&c.Messages, &c.Bytes}
+	err := query.One(ctx, q.conn, q.statements.MeasureHolds(consumer), columns)
+	return &query.MeasureHoldsRow{Messages: c.Messages, Bytes: c.Bytes}, err
 }
 
-func (s *Statements) MeasureHolds(p query.MeasureHoldsParams) query.Statement {
-	return query.Bind(s.measureHolds, p.Holder, p.Consumer)
+func (s *Statements) MeasureHolds(consumer string) query.Statement {
+	return query.Bind(s.measureHolds, consumer)
 }
 
 const measureHolds = `-- name: MeasureHolds :one
-SELECT (SELECT count(*) FROM "zqinbox_inbox_hold" h WHERE h.consumer = ?1) AS holds, count(*) AS messages,
-       CAST(COALESCE(sum(length(d.payload)), 0) AS INTEGER) AS bytes
-FROM "zqinbox_inbox_dead" d WHERE d.consumer = ?2 AND (d.replaying OR d.blocking) AND d.blocking
+SELECT count(*) AS messages, CAST(COALESCE(sum(length(d.payload)), 0) AS INTEGER) AS bytes
+FROM "zqinbox_inbox_dead" d WHERE d.consumer = ?1 AND (d.replaying OR d.blocking) AND d.blocking
 `
 
 // A blocked message without a hold is still with the broker, so it cannot be parked. Another version may head the hold.
@@ -428,6 +424,24 @@ UPDATE "zqinbox_inbox_dead" SET blocking = 0, replaying = 0, replays = 0, last_e
 WHERE number IN (SELECT m.value FROM json_each(CAST(?1 AS TEXT)) AS m) AND ((blocking AND replaying AND replays = 0) OR blocking = 0 AND replays > 0
     OR blocking AND (consumer, event_id) IN (SELECT f.consumer, f.event_id FROM "zqinbox_inbox_dead" f WHERE f.number IN (
         SELECT h.head FROM "zqinbox_inbox_hold" h UNION ALL SELECT b.head FROM "zqinbox_inbox_backoff" b)))
+`
+
+// Parks the blocked messages that ParkHeldMessages skips, once their sender has dropped them. A requested replay stays.
+func (q *Queries) ParkUnheldMessages(ctx context.Context, numbers []int64) (int64, error) {
+	return query.Count(ctx, q.conn, q.statements.ParkUnheldMessages(numbers))
+}
+
+func (s *Statements) ParkUnheldMessages(numbers []int64) query.Statement {
+	return query.Bind(
+		s.parkUnheldMessages, convert.Int64sToText(numbers),
+	)
+}
+
+const parkUnheldMessages = `-- name: ParkUnheldMessages :execrows
+UPDATE "zqinbox_inbox_dead" SET blocking = 0
+WHERE number IN (SELECT m.value FROM json_each(CAST(?1 AS TEXT)) AS m) AND blocking + 0 AND NOT (blocking AND replaying AND replays = 0)
+  AND (consumer, event_id) NOT IN (SELECT f.consumer, f.event_id FROM "zqinbox_inbox_dead" f WHERE f.number IN (
+      SELECT h.head FROM "zqinbox_inbox_hold" h UNION ALL SELECT b.head FROM "zqinbox_inbox_backoff" b))
 `
 
 func (q *Queries) ReadHold(ctx context.Context, p query.ReadHoldParams) (*query.ReadHoldRow, error) {

@@ -134,6 +134,28 @@ const endOfChunk = `-- name: EndOfChunk :one
 SELECT event_id FROM "zqinbox_inbox" WHERE consumer = ?1 AND event_id > ?2 ORDER BY event_id LIMIT 1 OFFSET ?3
 `
 
+// Returns the events that the consumer has recorded.
+func (q *Queries) FindHandled(ctx context.Context, p query.FindHandledParams) ([]storage.ID, error) {
+	var c struct {
+		EID []byte
+	}
+	columns := []any{&c.EID}
+	return query.Many(ctx, q.conn, q.statements.FindHandled(p), columns, func() storage.ID {
+		return convert.IDFromBytes(c.EID)
+	})
+}
+
+func (s *Statements) FindHandled(p query.FindHandledParams) query.Statement {
+	return query.Bind(
+		s.findHandled, p.Consumer, convert.IDsToText(p.EventIds),
+	)
+}
+
+const findHandled = `-- name: FindHandled :many
+SELECT i.event_id FROM "zqinbox_inbox" i
+WHERE i.consumer = ?1 AND i.event_id IN (SELECT unhex(e.value) FROM json_each(CAST(?2 AS TEXT)) AS e)
+`
+
 // Returns a row if the consumer has recorded the event.
 func (q *Queries) FindInboxRecord(ctx context.Context, p query.FindInboxRecordParams) ([]bool, error) {
 	var c struct {

@@ -86,6 +86,7 @@ type Statements struct {
 	failWaitingMessage          string
 	findEvents                  string
 	findEventsWithoutRetention  string
+	findHandled                 string
 	findInboxRecord             string
 	findJobHolder               string
 	findJobs                    string
@@ -167,6 +168,7 @@ type Statements struct {
 	ownedShards                 string
 	owningService               string
 	parkHeldMessages            string
+	parkUnheldMessages          string
 	peek                        string
 	peekWithoutInbox            string
 	peekWithoutInboxJobs        string
@@ -301,6 +303,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		failWaitingMessage:          rename(failWaitingMessage),
 		findEvents:                  rename(findEvents),
 		findEventsWithoutRetention:  rename(findEventsWithoutRetention),
+		findHandled:                 rename(findHandled),
 		findInboxRecord:             rename(findInboxRecord),
 		findJobHolder:               rename(findJobHolder),
 		findJobs:                    rename(findJobs),
@@ -382,6 +385,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		ownedShards:                 rename(ownedShards),
 		owningService:               rename(owningService),
 		parkHeldMessages:            rename(parkHeldMessages),
+		parkUnheldMessages:          rename(parkUnheldMessages),
 		peek:                        rename(peek),
 		peekWithoutInbox:            rename(peekWithoutInbox),
 		peekWithoutInboxJobs:        rename(peekWithoutInboxJobs),
