@@ -56,6 +56,8 @@ var unsweptOnServers = map[string]string{
 
 	"FindDuplicateJob": "only a unique job whose id is already stored makes it",
 
+	"FindHandled": "on MySQL, only a sender that has kept a blocked message for seconds makes it",
+
 	"IsCopyAnnounced": "it needs concurrent requests of two tenants with the same key",
 
 	"ClaimUnheld": "on MySQL, only a handler at READ COMMITTED makes it",

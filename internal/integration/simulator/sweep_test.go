@@ -133,6 +133,7 @@ func sweep(t *testing.T, calls []string, run func(*testing.T, *injector), known 
 var unswept = map[string]string{
 	"EditDead": byCommand, "EditBlocking": byCommand, "HurryEvents": byCommand,
 	"PurgeActions": byCommand, "RenameStore": byCommand, "PurgeSentBefore": byCommand,
+	"ParkUnheldMessages": byCommand,
 
 	"EraseDelayed": byErasure, "ErasePending": byErasure, "EraseHolding": byErasure,
 	"EraseDead": byErasure, "EraseSent": byErasure, "ClearSent": byErasure,

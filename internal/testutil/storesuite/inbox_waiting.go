@@ -38,6 +38,8 @@ func TestWaitingInbox[Tx any](t *testing.T, open func(t *testing.T) InboxHarness
 		"operators free held keys":                       (*consuming[Tx]).testFreeingKeys,
 		"a blocked key resumes after a replay":           (*consuming[Tx]).testBlockedHold,
 		"a failure holds its key for an operator":        (*consuming[Tx]).testFailureHoldsKey,
+		"a sender learns which events are resolved":      (*consuming[Tx]).testFindingResolved,
+		"a released message is parked unless it is held": (*consuming[Tx]).testParkingUnheld,
 		"a message that was parked holds nothing":        (*consuming[Tx]).testParkedHoldsNothing,
 		"a waiting message keeps its envelope":           (*consuming[Tx]).testEnvelope,
 		"limits leave messages with the broker":          (*consuming[Tx]).testWaitingLimits,

@@ -90,7 +90,8 @@ func TestWhatTodaysCodeNeedsOfTheNextTables(t *testing.T) {
 		"AddWaitingMessage", "AdvanceHorizon", "ClaimUnheld", "DeleteHeldMessages",
 		"DeleteHold", "FailWaitingMessage", "FindHolds", "HurryHolds", "ListMessagesByEvent",
 		"ListHeldByKey", "ListHolds", "ListResolvedHeads", "LockHold", "MeasureHolds",
-		"ParkHeldMessages", "ReadHold", "ReadHorizon", "SetAttempts", "UpdateHold")
+		"ParkHeldMessages", "ParkUnheldMessages", "ReadHold", "ReadHorizon", "SetAttempts",
+		"UpdateHold")
 	want = append(want, "BackdateWaitingMessage", "LockStoredMessage", "ReadMessageStates")
 	want = append(want, "BeginReplays", "DeleteHolds", "LeaseHolds", "ListAttempts",
 		"ListLoneMessages", "LockHolds", "LockReplays", "ReadMessageState", "ReadMessagePayloads")

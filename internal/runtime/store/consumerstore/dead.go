@@ -33,6 +33,9 @@ type Operator interface {
 	// those that the broker still has, and does not stop a handler that has started. It also
 	// withdraws a pending or failed replay, so that later replays of its key continue.
 	ParkWaitingMessages(context.Context, WaitingMessagesParams) (WaitingMessagesResult, error)
+	// ParkUnheldMessages parks the blocked messages that ParkWaitingMessages skips. The caller must
+	// know that no sender has them any more.
+	ParkUnheldMessages(context.Context, WaitingMessagesParams) (WaitingMessagesResult, error)
 
 	// CountHandled counts the events that each consumer has handled. It reads the whole inbox.
 	CountHandled(context.Context, CountHandledParams) (CountHandledResult, error)

@@ -83,11 +83,14 @@ type ListHoldsResult struct{ Holds []Hold }
 // HoldsParams select all holds of a consumer.
 type HoldsParams struct{ Consumer string }
 
+// MaxResolvedHeads is the limit in the query of Store.ListResolvedHeads.
+const MaxResolvedHeads = 5000
+
 // ListResolvedHeadsResult is the result of Store.ListResolvedHeads.
 type ListResolvedHeadsResult struct{ Numbers []int64 }
 
 // MeasureHoldsResult is the result of Store.MeasureHolds. Bytes is the size of the payloads.
-type MeasureHoldsResult struct{ Holds, Messages, Bytes int64 }
+type MeasureHoldsResult struct{ Messages, Bytes int64 }
 
 // SetAttemptsParams are the parameters of Store.SetAttempts.
 type SetAttemptsParams struct {

@@ -28,6 +28,8 @@ type Operations interface {
 	// Handled reports whether the event was handled by a committed transaction, without claiming
 	// it. An Inbox uses it to detect duplicates among unknown versions.
 	Handled(ctx context.Context, p HandledParams) (HandledResult, error)
+	// FindHandled returns those of the events for which Handled would report true.
+	FindHandled(ctx context.Context, consumer string, events []storage.ID) ([]storage.ID, error)
 	// BeginBatch prepares tx, a new transaction of InTx, to be shared by several handlers. An error
 	// that wraps eventstore.ErrUnsupported turns batching off.
 	BeginBatch(ctx context.Context, tx any, p BeginBatchParams) (BeginBatchResult, error)
@@ -81,7 +83,7 @@ type Operations interface {
 	ListHolds(context.Context, ListHoldsParams) (ListHoldsResult, error)
 	// ListResolvedHeads returns the heads that are parked or gone, of holds that are not due.
 	ListResolvedHeads(context.Context, HoldsParams) (ListResolvedHeadsResult, error)
-	// MeasureHolds counts a consumer's holds and its waiting and blocked messages.
+	// MeasureHolds counts a consumer's waiting and blocked messages.
 	MeasureHolds(context.Context, HoldsParams) (MeasureHoldsResult, error)
 	// SetAttempts replaces a count that CountFailure keeps for version 0.
 	SetAttempts(context.Context, any, SetAttemptsParams) (SetAttemptsResult, error)

@@ -52,6 +52,12 @@ func (*Store) RetryWaitingMessages(
 	return consumerstore.WaitingMessagesResult{}, denied{}
 }
 
+func (*Store) ParkUnheldMessages(
+	context.Context, consumerstore.WaitingMessagesParams,
+) (consumerstore.WaitingMessagesResult, error) {
+	return consumerstore.WaitingMessagesResult{}, denied{}
+}
+
 func (*Store) ReadBackoffs(
 	context.Context, any, consumerstore.Hold,
 ) ([]consumerstore.Backoff, error) {

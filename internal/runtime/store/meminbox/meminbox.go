@@ -100,6 +100,10 @@ func (*Store) Handled(
 	return consumerstore.HandledResult{}, nil
 }
 
+func (*Store) FindHandled(context.Context, string, []storage.ID) ([]storage.ID, error) {
+	return nil, nil
+}
+
 func (*Store) CountHandled(
 	context.Context, consumerstore.CountHandledParams,
 ) (consumerstore.CountHandledResult, error) {

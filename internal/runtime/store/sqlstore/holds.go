@@ -165,9 +165,8 @@ func (s inbox) ListResolvedHeads(
 func (s inbox) MeasureHolds(
 	ctx context.Context, p consumerstore.HoldsParams,
 ) (consumerstore.MeasureHoldsResult, error) {
-	r, err := s.db.MeasureHolds(ctx,
-		query.MeasureHoldsParams{Consumer: p.Consumer, Holder: p.Consumer})
-	return consumerstore.MeasureHoldsResult{Holds: r.Holds, Messages: r.Messages, Bytes: r.Bytes},
+	r, err := s.db.MeasureHolds(ctx, p.Consumer)
+	return consumerstore.MeasureHoldsResult{Messages: r.Messages, Bytes: r.Bytes},
 		s.failed("inbox: measure waiting messages", err)
 }
 
@@ -187,4 +186,13 @@ func (s inbox) ParkWaitingMessages(
 	n, err := s.change(ctx, Queries.ParkHeldMessages, p.Numbers)
 	return consumerstore.WaitingMessagesResult{Changed: int(n)},
 		s.failed("inbox: park messages", err)
+}
+
+// ParkUnheldMessages implements consumerstore.Operator.
+func (s inbox) ParkUnheldMessages(
+	ctx context.Context, p consumerstore.WaitingMessagesParams,
+) (consumerstore.WaitingMessagesResult, error) {
+	n, err := s.change(ctx, Queries.ParkUnheldMessages, p.Numbers)
+	return consumerstore.WaitingMessagesResult{Changed: int(n)},
+		s.failed("inbox: park released messages", err)
 }

@@ -68,6 +68,15 @@ func (s inbox) Handled(
 	return result, s.failed("inbox: look for an earlier delivery", err)
 }
 
+// FindHandled implements consumerstore.Store.
+func (s inbox) FindHandled(
+	ctx context.Context, consumer string, events []storage.ID,
+) ([]storage.ID, error) {
+	handled, err := s.db.FindHandled(ctx,
+		query.FindHandledParams{Consumer: consumer, EventIds: events})
+	return handled, s.failed("inbox: look for handled events", err)
+}
+
 // Redispatch implements consumerstore.Store.
 func (s inbox) Redispatch(
 	ctx context.Context, tx any, p consumerstore.RedispatchParams,

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/queries"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -89,7 +90,7 @@ func (b *batch) lock(p consumerstore.BeginBatchParams) {
 
 	lock := queries.LockEventsParams{EventIds: p.Events, Service: b.service, Consumer: p.Consumer}
 	b.addStatement(s.LockEvents(lock)).Query(markIDs(b.fresh, true))
-	find := queries.FindHandledParams{EventIds: p.Events, Consumer: p.Consumer}
+	find := query.FindHandledParams{EventIds: p.Events, Consumer: p.Consumer}
 	b.addStatement(s.FindHandled(find)).Query(markIDs(b.fresh, false))
 }
 
