@@ -30,8 +30,7 @@ import (
 // holds is a process's state for the holds of one consumer.
 type holds struct {
 	support atomic.Int32
-	streak  atomic.Int64 // holds created since an event was last applied
-	byTopic atomic.Bool  // see RetryConfig.ByTopic
+	byTopic atomic.Bool // see RetryConfig.ByTopic
 	retrier atomic.Pointer[Retrier]
 
 	readsReservations atomic.Bool // the role could read the last reservation that it looked for
@@ -64,9 +63,6 @@ func (w *Store) PrepareClaim(ctx context.Context, m *outbox.Message) {
 		_, _ = w.ProbeHolds(ctx) // the claim reports a failure
 	}
 }
-
-// NoteApplied records that an event was applied, which shows that not every key fails.
-func (w *Store) NoteApplied() { w.holds.streak.Store(0) }
 
 // listHolds returns nothing if holds are not supported.
 func (w *Store) listHolds(ctx context.Context, limit int) ([]Hold, error) {
@@ -158,9 +154,6 @@ func (w *Store) addWaiting(
 		for n := 0; err != nil && n < len(all); n++ {
 			err = Clean(ctx, &all[n].Message, err)
 		}
-		if err == nil && h.Head == 0 {
-			w.holds.streak.Add(1)
-		}
 		if err == nil && w.isSplit(&h) {
 			return w.scheduleAdded(ctx, tx, h, all, refusal != errNoChange, delay)
 		}
@@ -233,15 +226,7 @@ func (w *Store) ResumeHolds(ctx context.Context) error {
 	if some, err := w.listHolds(ctx, 1); len(some) == 0 {
 		return err
 	}
-	heads, err := dbcall.Do(ctx, w.db.ListResolvedHeads,
-		consumerstore.HoldsParams{Consumer: w.consumer})
-	if len(heads.Numbers) > 0 {
-		_, err = dbcall.Do(ctx, w.db.RetryWaitingMessages,
-			consumerstore.WaitingMessagesParams(heads))
-	}
-	if len(heads.Numbers) > 0 && err == nil {
-		err = w.deleteBackoffs(ctx, heads.Numbers)
-	}
+	err := w.hurryResolved(ctx)
 	if r := w.holds.retrier.Load(); r != nil {
 		r.wake()
 		return err
@@ -250,4 +235,24 @@ func (w *Store) ResumeHolds(ctx context.Context) error {
 		return errors.Join(err, failure)
 	}
 	return errors.Join(err, w.upkeepRetrier().RunOnce(ctx))
+}
+
+// hurryResolved makes all holds due whose first message has left, a page at a time.
+func (w *Store) hurryResolved(ctx context.Context) error {
+	for {
+		heads, err := dbcall.Do(ctx, w.db.ListResolvedHeads,
+			consumerstore.HoldsParams{Consumer: w.consumer})
+		if err != nil || len(heads.Numbers) == 0 {
+			return err
+		}
+
+		_, err = dbcall.Do(ctx, w.db.RetryWaitingMessages,
+			consumerstore.WaitingMessagesParams(heads))
+		if err == nil {
+			err = w.deleteBackoffs(ctx, heads.Numbers)
+		}
+		if err != nil || len(heads.Numbers) < consumerstore.MaxResolvedHeads {
+			return err
+		}
+	}
 }

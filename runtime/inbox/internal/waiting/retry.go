@@ -85,7 +85,9 @@ func (w *Store) retryUntilFailure(
 	if errors.Is(err, errNoChange) {
 		err = nil
 	}
-	if stuck != nil && stuck.Err == errReserved {
+	// No handler has run for a reserved key, or for a message that waits for an operator. The pause
+	// after a failure would therefore only keep other keys from their retries.
+	if stuck != nil && (stuck.Err == errReserved || w.config.IsHeld(stuck.Row)) {
 		stuck = nil
 	}
 	return stuck, err

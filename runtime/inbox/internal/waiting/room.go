@@ -9,14 +9,9 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 )
 
-// maxStreak is how many keys a process holds in a row, without applying any event, before it
-// assumes that every key fails.
-const maxStreak = 1000
-
 var (
 	errMixed = errors.New("inbox: a replica that ignores waiting messages ran in the last " +
 		"minute; upgrade all replicas")
-	errAllFail = errors.New("inbox: every key fails; fix the handler")
 	errNoHolds = errors.New("inbox: the table inbox_hold is not available; " +
 		"run outboxgen generate, migrate, and grant the consumer's role its rights")
 )
@@ -62,7 +57,7 @@ type grant struct {
 
 // reserve returns a grant for as many of the messages as fit, or an error if none does.
 func (r *Retrier) reserve(ctx context.Context, all []DeadMessage) (g grant, err error) {
-	m, limit, streak := &r.room, &r.config, &r.store.holdState().streak
+	m, limit := &r.room, &r.config
 	if !take(ctx, m.lock) {
 		return g, ctx.Err()
 	}
@@ -73,9 +68,6 @@ func (r *Retrier) reserve(ctx context.Context, all []DeadMessage) (g grant, err 
 			return g, err
 		}
 		m.surveyed, m.added = time.Now(), amount{}
-		if n := streak.Load(); n > m.found.Holds { // an operator has released keys
-			streak.CompareAndSwap(n, m.found.Holds)
-		}
 	}
 	messages := limit.MaxMessages - m.found.Messages - m.added.messages - m.reserved.messages
 	bytes := limit.MaxBytes - m.found.Bytes - m.added.bytes - m.reserved.bytes
@@ -91,8 +83,6 @@ func (r *Retrier) reserve(ctx context.Context, all []DeadMessage) (g grant, err 
 			"fix, park or discard the failing ones", limit.MaxMessages, limit.MaxBytes)
 	case m.found.mixed:
 		g.refusal = errMixed
-	case streak.Load() >= maxStreak:
-		g.refusal = errAllFail
 	}
 	m.reserved.add(g.messages, g.bytes)
 	return g, nil
