@@ -95,6 +95,9 @@ package outbox
 // are read by key. When many keys resume, the relay rewinds, and reads its shards from the start in
 // one pass. That avoids an index on keys, which would slow every enqueue.
 //
+// A lane queues at most an eighth of MaxInFlight. Reads skip the rest of its backlog, and so reach
+// the other keys of its shard. The skipped rows are read by key whenever the lane is empty.
+//
 // A key has a lane for each tenant and topic, and the ledger's related.go keeps the order between
 // them. The policy word scope=HEADER says that a row's key belongs to the tenant in that header. A
 // row without the word, as release 0.9 writes it, is ordered with every tenant's.

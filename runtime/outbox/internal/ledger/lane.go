@@ -92,6 +92,9 @@ type lane struct {
 // topic cannot be reached, or its skipped events must be read first.
 func (l *lane) skips() bool { return l != nil && (l.head != 0 || l.topicIsDown || l.next != 0) }
 
+// isFilled reports whether a lane has as many queued events as it may have.
+func (l *Ledger) isFilled(of *lane) bool { return of != nil && len(of.queue) >= l.laneLimit }
+
 // heads reports whether i is the head that holds the lane, is due, and no event was skipped after
 // it.
 func (l *lane) heads(i *eventstore.Item) bool {

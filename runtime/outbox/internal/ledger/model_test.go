@@ -37,6 +37,8 @@ type model struct {
 	rows  []*modelRow       // by seq
 	fence int64
 	batch int // events of one attempt at most
+	// laneLimit replaces the ledger's, which the model's few events would not reach.
+	laneLimit int
 	// together says that shards are read together, as SQLite's store does.
 	together bool
 	// innodb selects the watermark of MySQL instead of PostgreSQL's.
@@ -86,6 +88,7 @@ func newModel(t *rapid.T) *model {
 	m.tenants = rapid.SampledFrom([][]string{{""}, {"north", "south"}, {"north", "south", ""}}).
 		Draw(t, "tenants")
 	m.healthy = rapid.SampledFrom([]string{"", "even"}).Draw(t, "healthy topic")
+	m.laneLimit = rapid.SampledFrom([]int{1, 2, 16}).Draw(t, "lane limit")
 	m.fresh(false)
 	return m
 }
@@ -96,6 +99,7 @@ func (m *model) fresh(suspect bool) {
 		MaxAttempts: modelMaxAttempts, MaxEvents: 64, MaxBytes: 1 << 20, Workers: 4,
 		MinRetryDelay: time.Second, MaxRetryDelay: time.Minute, BatchSize: m.batch,
 	}), nil, nil, nil
+	m.ledger.laneLimit = m.laneLimit
 	m.ledger.rechecked, m.ledger.rewound = m.now, m.now
 	m.answered, m.watermark = map[string]time.Time{}, nil
 	m.fence++

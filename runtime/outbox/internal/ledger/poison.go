@@ -47,6 +47,9 @@ func (l *Ledger) isCandidate(i *eventstore.Item, resumed bool) bool {
 	if resumed { // it is not the turn of one that does not wait for its key
 		return !i.Policy.Unordered && (!lane.skips() || lane.mayResume())
 	}
+	if l.isFilled(lane) {
+		return false
+	}
 	return (!lane.skips() || lane.head == i.Seq) && !l.followsAbsent(s, i.Order(), i.Seq)
 }
 

@@ -226,7 +226,7 @@ func (l *Ledger) acceptItem(s *shard, i *eventstore.Item, charged bool, now time
 		return
 	}
 	full := l.full(i.Topic, now)
-	if !l.admit(s, i, full && (charged || !l.topics[i.Topic].prefers(s, i))) {
+	if !l.admit(s, i, charged, full && (charged || !l.topics[i.Topic].prefers(s, i))) {
 		s.skip(i.Seq)
 		l.skippedReads++
 		return
@@ -239,7 +239,7 @@ func (l *Ledger) acceptItem(s *shard, i *eventstore.Item, charged bool, now time
 }
 
 // admit reports whether an event may be put in flight. If not, its lane notes that it was skipped.
-func (l *Ledger) admit(s *shard, i *eventstore.Item, full bool) bool {
+func (l *Ledger) admit(s *shard, i *eventstore.Item, charged, full bool) bool {
 	key := i.Order()
 	if key.Text == "" {
 		return !i.NotDue && !full
@@ -254,6 +254,10 @@ func (l *Ledger) admit(s *shard, i *eventstore.Item, full bool) bool {
 		if i.Seq != lane.head {
 			lane.skip(i.Seq)
 		}
+		return false
+	case l.isFilled(lane) && !charged:
+		lane.skip(i.Seq)
+		l.review(lane)
 		return false
 	case !followsAbsent && !i.NotDue && !full:
 		return true

@@ -9,10 +9,9 @@ import (
 )
 
 const (
-	resumeLimit = 256 // limit of a read of a key that was held
-	resumeKeys  = 64  // keys read at once
-	// maxResumed is how many keys are read individually between two rewinds: each of these reads
-	// passes over all pending events of the shard.
+	resumeKeys = 64 // keys read at once
+	// maxResumed is how many keys are read individually between two rewinds: the reads of each key
+	// together pass over all pending events of the shard.
 	maxResumed = 256
 	// The heads of held keys are read every recheckPeriod, unless that would take more than one
 	// part in recheckFactor of the reader's time.
@@ -41,7 +40,6 @@ func (l *Ledger) Resumable() (r Resumption) {
 	}
 	l.resume = l.resumeFrom(l.resume, &r)
 	resumed := len(r.Keys)
-	l.byKey += resumed
 	l.rechecks = l.resumeFrom(l.rechecks, &r)
 	if resumed > 0 { // rechecks need no payloads
 		r.Bytes = l.freeBytes() / len(r.Keys)
@@ -73,7 +71,7 @@ func (l *Ledger) resumeFrom(queue []*lane, r *Resumption) []*lane {
 		case len(r.Keys) == resumeKeys || r.readsKeyOf(lane) || !l.isReadyToResume(lane):
 			rest = append(rest, lane)
 		default:
-			limit := l.room(resumeKeys, resumeLimit)
+			limit := l.room(min(len(queue), resumeKeys), l.laneLimit)
 			if lane.recheck {
 				limit = 1
 			}
@@ -133,6 +131,9 @@ func (l *Ledger) AcceptResumed(
 		n, key := 0, r.Keys[i]
 		for n < len(items) && items[n].Shard == key.Shard && items[n].Key == key.Key {
 			n++
+		}
+		if n < key.Limit && !lane.recheck { // a key with a backlog counts once, at its last read
+			l.byKey++
 		}
 		if s := lane.shard; !s.leaving && l.shards[s.Shard] == s {
 			read := keyResult{items: items[:n], more: n == key.Limit, known: r.known}

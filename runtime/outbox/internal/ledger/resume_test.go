@@ -113,6 +113,24 @@ func TestManyReleasedKeysAreLeftToARewind(t *testing.T) {
 	})
 }
 
+func TestTheBacklogOfAKeyIsReadInPagesWithoutARewind(t *testing.T) {
+	play(t, "", func(s *scene) {
+		s.laneLimit = 2
+		s.read(append(ofKey(1, 2, 3, 4), item(5000, "b", "t"))...)
+		s.want("in memory", s.inMemory(), "[1 2 5000]")
+		s.try(acknowledged)
+
+		for next := int64(3); next < 4*maxResumed; next += 2 {
+			s.try(acknowledged)
+			s.try(acknowledged)
+			s.want("reads", s.keyReads(), fmt.Sprint("[a", next, "]"))
+			s.AcceptResumed(s.Resumable(), ofKey(next, next+1), nil, time.Now())
+			s.plan()
+		}
+		s.want("a rewind is due", s.wanted(), false)
+	})
+}
+
 func TestHeadsAreRecheckedLessOftenIfThatIsSlow(t *testing.T) {
 	for took, period := range map[time.Duration]time.Duration{
 		0: recheckPeriod, time.Second: recheckFactor * time.Second, time.Hour: sweepPeriod,

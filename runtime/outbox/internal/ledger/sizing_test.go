@@ -69,7 +69,7 @@ func TestEveryKeyHasItsTurn(t *testing.T) {
 		for range sizing.MaxHalvings + 2*keys {
 			r := Resumption{Keys: make([]eventstore.KeyRead, keys), lanes: make([]*lane, keys)}
 			for i := range r.Keys {
-				r.Keys[i] = eventstore.KeyRead{Shard: int32(i), Limit: resumeLimit}
+				r.Keys[i] = eventstore.KeyRead{Shard: int32(i), Limit: 256}
 			}
 			r = z.Resumption(r)
 			if len(r.lanes) != len(r.Keys) || len(r.Keys) == 0 {
