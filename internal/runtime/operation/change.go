@@ -99,8 +99,12 @@ func replayLetters(ctx context.Context, o *parts.Store, rows []Row) (int, error)
 }
 
 func discardLetters(ctx context.Context, o *parts.Store, rows []Row) (int, error) {
-	r, err := o.DiscardDeadLetters(ctx,
-		storage.DiscardDeadLettersParams{At: column(rows, position)})
+	at := column(rows, position)
+	isSelected := func(e *eventstore.EventStatus) bool { return slices.Contains(at, e.Position) }
+	if err := parkReleased(ctx, o, storage.Filter{IDs: column(rows, id)}, isSelected); err != nil {
+		return 0, err
+	}
+	r, err := o.DiscardDeadLetters(ctx, storage.DiscardDeadLettersParams{At: at})
 	return r.Discarded, err
 }
 
