@@ -21,9 +21,10 @@ func DiscardHeld(
 }
 
 // Commands implements [Inbox.Commands].
-func (i *engine) Commands() *Commands { return &Commands{i} }
+func (i *engine) Commands() *Commands { return i.commands }
 
-// Commands has the operations of an inbox that the operators' commands and an erasure need.
+// Commands has the operations of an inbox that the operators' commands, an erasure and the
+// transports need.
 type Commands struct{ inbox *engine }
 
 // DeleteEmptyHolds deletes the holds that have become empty since the given messages were parked or
@@ -48,6 +49,12 @@ func (c *Commands) AwaitHandler(
 	ctx context.Context, d inboxstore.DeadMessage,
 ) (applied bool, _ error) {
 	return c.inbox.stored.AwaitHandler(ctx, d)
+}
+
+// FindResolved returns those of the events that have been applied or discarded. A relay or a
+// subscriber that keeps blocked messages uses it to learn which of their keys can continue.
+func (c *Commands) FindResolved(ctx context.Context, events []outbox.ID) ([]outbox.ID, error) {
+	return c.inbox.store.FindHandled(ctx, c.inbox.consumer, events)
 }
 
 // Skip records an event as handled, so that a later delivery is a duplicate. It returns ErrInFlight

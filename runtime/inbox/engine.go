@@ -47,6 +47,7 @@ type engine struct {
 	crashes    crashWatch
 	failures   lastFailures
 	stored     *waiting.Store
+	commands   *Commands
 	retrier    atomic.Pointer[Retrier]
 	scheduler  schedule.Scheduler
 	abandoned  atomic.Int64 // handlers that are still running; see callOrAbandon
@@ -88,6 +89,7 @@ func newEngine(
 		consumer: consumer, store: store, parts: all, routes: routes, names: names,
 		scheduler: schedule.Scheduler{Consumer: consumer, Pool: all.Slots},
 	}
+	i.commands = &Commands{i}
 	i.crashes.lock = make(chan struct{}, 1)
 	i.notices = presence.NewNotices(consumer, store, i.handled)
 	i.configureStored()
@@ -148,7 +150,6 @@ func (i *engine) Handle(ctx context.Context, m *outbox.Message) (Outcome, error)
 
 	i.markDelayed(ctx, err)
 	if outcome == OutcomeApplied {
-		i.stored.NoteApplied()
 		i.judge().NoteSuccess(i.workOf(m))
 	}
 	endSpan(span, outcome, err)

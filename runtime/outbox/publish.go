@@ -215,7 +215,6 @@ func (w worker) publishOne(
 	if o.Err == nil {
 		return o
 	}
-	row.retryWhenResolved(err)
 	outcomes := []ledger.Outcome{o}
 	cleanOutcomes([]*ledger.Event{e}, outcomes)
 	return outcomes[0]

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
+	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/internal/runtime/sizing"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
@@ -51,6 +52,8 @@ type sessionState struct {
 	// number has changed, or when shards have no owner.
 	relays       atomic.Int64
 	shareChanged chan struct{}
+	// blocked has the rows that a consumer blocks.
+	blocked *relayed.Watcher[storage.Position]
 	// inherited is signalled if a previous owner may have left blocked rows.
 	inherited chan struct{}
 	// takeFailed is set while the relay may own shards that its ledger lacks.
@@ -108,6 +111,7 @@ func (s *session) run(ctx context.Context, once bool) error {
 	readCtx, stopReading := context.WithCancel(sessionCtx)
 	defer stopReading()
 	s.reading = readCtx
+	s.blocked = relayed.NewWatcher(readCtx, s.retryNow)
 	defer context.AfterFunc(ctx, stopReading)()
 
 	state := s.sessionState

@@ -142,6 +142,13 @@ func TestHoldingRetriesFromMemoryInOrder(t *testing.T) {
 	s.expect(t, "ack", "a1 a2 a3")
 }
 
+// resolvingAll is an inbox in which an operator has resolved every message.
+type resolvingAll struct{}
+
+func (resolvingAll) FindResolved(_ context.Context, events []outbox.ID) ([]outbox.ID, error) {
+	return events, nil
+}
+
 func TestHoldingRetriesABlockedMessageOnceItIsResolved(t *testing.T) {
 	s := &script{pending: []string{"a1", "a2"}}
 	var blockedAt time.Time
@@ -152,9 +159,7 @@ func TestHoldingRetriesABlockedMessageOnceItIsResolved(t *testing.T) {
 			return nil
 		}
 		blockedAt = time.Now()
-		return relayed.Mark(inbox.ErrBlocked, &relayed.Blocked{
-			IsResolved: func(context.Context) bool { return true },
-		})
+		return relayed.Mark(inbox.ErrBlocked, &relayed.Blocked{Inbox: resolvingAll{}})
 	}
 	s.run(t, subscribe.Holding{MaxMessages: 2, MaxAge: day})
 	s.expect(t, "handle", "a1 a1 a2")

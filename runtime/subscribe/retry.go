@@ -131,17 +131,26 @@ func (l *lanes) nack(ctx context.Context, d *Delivery, delay time.Duration) erro
 	}
 }
 
-// retryNow ends the delay of a delivery that was passed to nack. The lanes have the delivery, or
-// else a source that keeps failed messages in memory.
-func (l *lanes) retryNow(sequence uint64, r Receipt) {
-	l.mu.Lock()
-	p := l.postponed[sequence]
-	l.mu.Unlock()
-	if p != nil {
-		p.timer.Reset(0)
-	} else if receipt, ok := r.(interface{ RetryNow() }); ok {
-		receipt.RetryNow()
+// nacked identifies a delivery that was passed to nack.
+type nacked struct {
+	sequence uint64
+	receipt  Receipt
+}
+
+// retryNow ends the delays of deliveries. The lanes have each delivery, or else a source that keeps
+// failed messages in memory.
+func (l *lanes) retryNow(_ context.Context, all []nacked) error {
+	for _, d := range all {
+		l.mu.Lock()
+		p := l.postponed[d.sequence]
+		l.mu.Unlock()
+		if p != nil {
+			p.timer.Reset(0)
+		} else if receipt, ok := d.receipt.(interface{ RetryNow() }); ok {
+			receipt.RetryNow()
+		}
 	}
+	return nil
 }
 
 // postpone hands a delivery back later, or retries it from memory. The caller holds mu.

@@ -25,6 +25,7 @@ type Consumer interface {
 	Consumer() string
 	Handles(event string) bool
 	Member() any
+	Commands() *inbox.Commands
 	HandleUnreadable(context.Context, *outbox.Message, error) (inbox.Outcome, error)
 	Ignores(context.Context, *outbox.Message) bool
 	KeepPause(context.Context) (bool, error)
@@ -139,6 +140,9 @@ func (r *Router) deliver(
 	} else {
 		outcome, err = r.inboxOf(st).Handle(inStore, m)
 	}
+	if blocked, ok := errors.AsType[*relayed.Blocked](err); ok {
+		blocked.Store = st.Name
+	}
 	if outcome == inbox.OutcomeParked {
 		st.Changed()
 	} else if refusesWrites(err) {
@@ -152,6 +156,22 @@ func (r *Router) deliver(
 		return failed(fmt.Errorf("the store %s is unavailable: %v", st.Name, err))
 	}
 	return outcome, err
+}
+
+// FindResolvedIn is inbox.Commands.FindResolved for the consumer's inbox in the named store.
+func (r *Router) FindResolvedIn(
+	ctx context.Context, store string, events []outbox.ID,
+) ([]outbox.ID, error) {
+	st, err := r.set.Find(ctx, store, false)
+	if err != nil {
+		return nil, err
+	}
+	ctx, done, err := st.Use(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	return r.inboxOf(st).Commands().FindResolved(ctx, events)
 }
 
 type droppedKey struct{ *Router }

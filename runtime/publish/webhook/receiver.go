@@ -63,7 +63,6 @@ type Receiver struct {
 	consumers []*subscribe.Pushed
 	handlers  []inbox.Handler // of the consumers
 	insisting []insistingConsumer
-	tickets   tickets
 	roster    *presence.Roster
 	names     []string                     // of the consumers whose handlers are inboxes
 	byName    map[string]*subscribe.Pushed // the same consumers
@@ -141,7 +140,7 @@ func (r *Receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	w.Header().Set(headerMaxBytes, strconv.FormatInt(r.maxBytes, 10))
 	newDelivery, status := r.read(w, request)
 	if status == http.StatusNoContent && request.Method == http.MethodOptions {
-		r.tickets.answer(w.Header(), request)
+		r.answerQuestion(w.Header(), request)
 	}
 	if status != http.StatusNoContent || request.Method == http.MethodOptions {
 		w.WriteHeader(status)
@@ -164,7 +163,7 @@ func (r *Receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		}
 	}
 	r.announcePolicy(w.Header(), event, refusals)
-	r.tickets.issue(w.Header(), refusals)
+	issueTicket(w.Header(), refusals)
 	w.WriteHeader(answer(w.Header(), refusals))
 }
 
