@@ -61,6 +61,8 @@ var All = []Scenario{
 	{"memory-redis", memoryOnRedis},
 	{"memory-pubsub", memoryOnPubSub},
 	{"held", heldKeys},
+	{"behind-nats", behindFailureOnNATS},
+	{"behind-local", behindFailureWithoutBroker},
 	{"erase-release", erasureAgainstRelease},
 	{"history", historyAmongRetained},
 	{"old-snapshot", pollsUnderOldSnapshot},
