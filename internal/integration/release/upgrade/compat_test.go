@@ -96,8 +96,10 @@ func TestWhatTodaysCodeNeedsOfTheNextTables(t *testing.T) {
 	want = append(want, "BeginReplays", "DeleteHolds", "LeaseHolds", "ListAttempts",
 		"ListLoneMessages", "LockHolds", "LockReplays", "ReadMessageState", "ReadMessagePayloads")
 	want = append(want, "DeleteProcess", "ExpireRelays", "ListProcesses", "SaveProcess")
+	want = append(want, "DeleteBackoffs", "HurryBackoffs", "HurryHoldsOfBackoffs", "ListBackoffs",
+		"SaveBackoff")
 	want = append(want, "ReadStoreList", "SaveStoreList")
-	want = append(want, "ClaimSet", "InsertEvents", "ReadShardsWithStatus", "Peek")
+	want = append(want, "ClaimSet", "InsertEvents", "ReadShardsWithStatus", "Peek", "RetryEvents")
 	want = append(want, "InsertEvent", "InsertRepublishedCopy", "FindOldestDue", "FindInboxRecord")
 	want = slices.Compact(slices.Sorted(slices.Values(want)))
 	if got := w.refused(); !slices.Equal(got, want) {
