@@ -92,6 +92,12 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: the {{ $labels.server }} rejects a process's credentials."
           runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxcredentialsrejected
+      - alert: OutboxDiskFull
+        expr: max by (namespace, job) (outboxgen_disk_full) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: writes fail because the database's disk is full."
+          runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxdiskfull
       - alert: OutboxSequenceBehind
         expr: max by (namespace, job) (outboxgen_sequences_behind) > 0
         for: 1m

@@ -482,6 +482,21 @@ tests:
               summary: "shop: work for the store eu is slow or has stopped."
               runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxstorefailing
       - {eval_time: 5m, alertname: OutboxStoreFailing, exp_alerts: []}
+  - name: a full disk that one replica meets fires at once
+    interval: 1m
+    input_series:
+      - {series: 'outboxgen_disk_full{job="shop",instance="a"}', values: 0 1 0}
+      - {series: 'outboxgen_disk_full{job="shop",instance="b"}', values: 0x2}
+    alert_rule_test:
+      - {eval_time: 0m, alertname: OutboxDiskFull, exp_alerts: []}
+      - eval_time: 1m
+        alertname: OutboxDiskFull
+        exp_alerts:
+          - exp_labels: {job: shop, severity: critical}
+            exp_annotations:
+              summary: "shop: writes fail because the database's disk is full."
+              runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxdiskfull
+      - {eval_time: 2m, alertname: OutboxDiskFull, exp_alerts: []}
   - name: one replica's rejected credentials fire, and so does a sequence that is behind
     interval: 1m
     input_series:

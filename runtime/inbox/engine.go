@@ -2,6 +2,7 @@ package inbox
 
 import (
 	"context"
+	"errors"
 	"math"
 	"strings"
 	"sync"
@@ -146,11 +147,12 @@ func (i *engine) Handle(ctx context.Context, m *outbox.Message) (Outcome, error)
 	ctx = i.withHeadersOf(ctx, m)
 	ctx, span := i.startSpan(ctx, m)
 	ctx = withArrival(ctx)
+	defer i.judge().Watch(ctx, i.workOf(m))()
 	outcome, err := i.skipOrAttempt(ctx, m, p)
 
 	i.markDelayed(ctx, err)
-	if outcome == OutcomeApplied {
-		i.judge().NoteSuccess(i.workOf(m))
+	if outcome != OutcomeFailed || errors.Is(err, ErrBlocked) {
+		i.judge().Forget(i.workOf(m))
 	}
 	endSpan(span, outcome, err)
 	i.measure(ctx, m, began, outcome, err)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
+	"github.com/outboxgen/outboxgen/internal/runtime/fault"
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/scrub"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -45,7 +47,11 @@ func decode(m *outbox.Message, e any) error {
 func hideDeliveryErrors(err error) error {
 	for _, target := range deliveryErrors {
 		if errors.Is(err, target) {
-			return fmt.Errorf("within the handler: %v", err)
+			hidden := fmt.Errorf("within the handler: %v", err)
+			if fault.CauseOf(err, fault.AnyEngine) == fault.Connection { // as in TransactSeparately
+				return handlertx.WithCause(hidden, fault.Connection)
+			}
+			return hidden
 		}
 	}
 	return err

@@ -129,6 +129,8 @@ var all = []*Metric{
 		"Time for which this process's longest current attempt at a message has been running."},
 	{"outboxgen_credentials_rejected", Gauge, []string{"server"},
 		"1 if the database or the broker rejects this process's credentials, 0 otherwise."},
+	{"outboxgen_disk_full", Gauge, nil,
+		"1 if a write of this process met a full database disk in the last minute, 0 otherwise."},
 	{"outboxgen_sequences_behind", Gauge, nil,
 		"PostgreSQL sequences that are behind the rows of their tables."},
 	{"outboxgen_count_incomplete", Gauge, []string{"subject"},

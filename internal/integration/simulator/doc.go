@@ -106,6 +106,14 @@
 // finds work that is held back, but not a delay of a few seconds. As a control, each plan runs
 // again with the separation switched off, and must then show a difference.
 //
+// # Plans with outages
+//
+// These plans, in outages_test.go, run on PostgreSQL and MySQL with one attempt for all work:
+//
+//   - Repeated outages cut every connection while handlers run, and no work may be given up.
+//   - From 1 to 50 messages or jobs always exhaust the database's memory or end their own session.
+//     Nothing else runs, and all of them must be given up.
+//
 // # Managed services
 //
 // Plans with events or jobs can also have these steps:

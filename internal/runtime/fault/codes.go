@@ -9,10 +9,7 @@ import (
 func (e DriverError) Cause() Cause {
 	switch e.Engine {
 	case PostgreSQL:
-		if e.IsFromPooler() { // it has no room or no server
-			return Server
-		}
-		return postgresCause(e.Code, e.File)
+		return e.postgresCause()
 	case MySQL:
 		return mysqlCause(e.Code)
 	case SQLite:
@@ -21,11 +18,12 @@ func (e DriverError) Cause() Cause {
 	return Own
 }
 
-// IsFromPooler reports whether a pooler, such as PgBouncer, has refused or ended a connection.
+// isFromPooler reports whether a pooler, such as PgBouncer, has refused or ended a connection.
 // PostgreSQL itself uses the same codes for a handler's faulty request and for a foreign server.
-// Supavisor refuses with XX000.
-func (e DriverError) IsFromPooler() bool {
-	return e.File == "" && slices.Contains([]string{"08P01", "08004", "08006", "XX000"}, e.Code)
+// Supavisor refuses with XX000, and RDS Proxy with 08000.
+func (e DriverError) isFromPooler() bool {
+	return e.File == "" &&
+		slices.Contains([]string{"08P01", "08000", "08004", "08006", "XX000"}, e.Code)
 }
 
 // IsRefusedCommit reports whether the error of a COMMIT proves that a deferred constraint or
@@ -49,42 +47,64 @@ var (
 	temporaryFiles = []string{"buffile.c", "dsm_impl.c"}
 )
 
-func postgresCause(code, file string) Cause {
-	isTemporary := slices.Contains(temporaryFiles, file)
-	switch code {
-	case "53000", "53100", "53300", "57P03", "58000", "58030":
-		// No more files, a full disk, too many connections, a start or shutdown, an I/O error.
-		if isTemporary {
-			return Ambiguous
+func (e DriverError) postgresCause() Cause {
+	if e.isFromPooler() { // it has no room or no server
+		return Resources
+	}
+
+	isTemporary := slices.Contains(temporaryFiles, e.File)
+	switch e.Code {
+	case "53100":
+		if isTemporary { // the statement may have filled the disk, which has room again
+			return Resources
 		}
-		return Server
+		return FullDisk
 	case "XX000", "42501":
 		// PostgreSQL has no codes of their own for a disk quota and a read-only file system.
 		if isTemporary {
-			return Ambiguous
-		} else if slices.Contains(storageFiles, file) {
-			return Server
+			return Resources
+		} else if slices.Contains(storageFiles, e.File) {
+			return FullDisk
 		}
-	case "53200", "57P01", "57P02", "":
-		// No memory or too many locks, an ended session, a crash, a failure to connect.
-		return Ambiguous
+	case "53000", "53200", "53300", "58000", "58030":
+		// No more files, no memory or too many locks, too many connections, an I/O error.
+		return Resources
+	case "57P01", "57P02": // an ended session, a crash
+		return Connection
+	case "57P03", "": // a start or shutdown, no answer
+		return Down
+	case postgresLost:
+		if e.File == "" { // otherwise it concerns a foreign server
+			return Connection
+		}
+	}
+
+	if e.IsOfLogin {
+		return Unclear
 	}
 	return Own
 }
 
 func mysqlCause(number string) Cause {
 	switch number {
-	case "20", "1021", "3675", // a full disk
-		"1040", "1135", "1203", "1226", "9001", // no connection; the last is ProxySQL's
-		"1", "3", "23", "1004", "1016", "1024", "1026", "1030", // a file cannot be used
-		"1180", "1598", "1810", "1811", // a commit or a log cannot be written
-		"1047", "1053": // a cluster's node is not ready, or the server is shutting down
-		return Server
+	case "20", "1021", "3675":
+		return FullDisk
 	case "1114", "1878", // a full disk, or a limit on one table or temporary file
+		"1", "3", "1004", "1026", "1030", // a file cannot be written
+		"1180", "1598", "1810", "1811": // a commit or a log cannot be written
+		return Storage
+	case "1040", "1135", "1203", "1226", // no free connection
+		"9001", "9501", // the same at ProxySQL and at RDS Proxy
+		"23", "1016", "1024", // a file cannot be read
 		"1036",              // a read-only file system, or a table that is meant to be read-only
 		"5", "1037", "1041", // no memory
-		"1461": // too many prepared statements
-		return Ambiguous
+		"1461", // too many prepared statements
+		"1047": // a cluster's node is not ready
+		return Resources
+	case mysqlLost, "1053": // the second is a shutdown
+		return Connection
+	case "1045": // a refused login
+		return Unclear
 	}
 	return Own
 }
@@ -92,10 +112,12 @@ func mysqlCause(number string) Cause {
 func sqliteCause(code string) Cause {
 	const noMemory, readOnly, ioError, full, cannotOpen = "7", "8", "10", "13", "14"
 	switch code {
-	case ioError, full:
-		return Server
+	case full:
+		return FullDisk
+	case ioError:
+		return Storage
 	case noMemory, readOnly, cannotOpen:
-		return Ambiguous
+		return Resources
 	}
 	return Own
 }

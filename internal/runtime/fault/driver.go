@@ -1,9 +1,38 @@
 package fault
 
 import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"io"
+	"net"
 	"reflect"
 	"strconv"
 )
+
+// CauseOf classifies an error of a driver of the engine, of the network or of a context.
+func CauseOf(err error, engine Engine) Cause {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return Timeout
+	}
+	if found := Find(err, engine); found.Engine != "" {
+		return found.Cause()
+	}
+
+	_, isOfNetwork := errors.AsType[*net.OpError](err)
+	_, isOfResolver := errors.AsType[*net.DNSError](err)
+	isBadConn := errors.Is(err, driver.ErrBadConn) || errors.Is(err, sql.ErrConnDone)
+	switch {
+	case errors.Is(err, context.Canceled):
+		return Own
+	case isBadConn && engine != SQLite:
+		return Connection
+	case isOfNetwork, isOfResolver, errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		return Unclear
+	}
+	return Own
+}
 
 // DriverError holds the fields of a driver's error that do not depend on the server's language.
 type DriverError struct {
@@ -13,7 +42,12 @@ type DriverError struct {
 	Code string
 	// File is the source file of PostgreSQL that raised the error. A pooler names none.
 	File string
+	// IsOfLogin reports that pgx got the error while it was opening a connection.
+	IsOfLogin bool
 }
+
+// These are the codes that the servers' own client libraries give to a lost connection.
+const postgresLost, mysqlLost = "08003", "2013"
 
 // Find returns the first error in err's tree that comes from a driver of the engine. If there is
 // none, it returns the zero value.
@@ -36,6 +70,7 @@ func Find(err error, engine Engine) (found DriverError) {
 	}
 	for _, e := range wrapped {
 		if inner := Find(e, engine); inner.Engine != "" {
+			inner.IsOfLogin = inner.IsOfLogin || found.IsOfLogin
 			return inner
 		}
 	}
@@ -51,12 +86,20 @@ func read(err error) DriverError {
 
 	switch v.Type().String() {
 	case "pgconn.PgError", "pq.Error":
-		return DriverError{PostgreSQL, codeOf(v.FieldByName("Code")), codeOf(v.FieldByName("File"))}
-	case "pgconn.ConnectError":
-		return DriverError{Engine: PostgreSQL}
+		code, file := codeOf(v.FieldByName("Code")), codeOf(v.FieldByName("File"))
+		return DriverError{Engine: PostgreSQL, Code: code, File: file}
+	case "pgconn.ConnectError", "pgconn.ConnectionError":
+		return DriverError{Engine: PostgreSQL, IsOfLogin: true}
 	case "pgdriver.Error":
 		if bun, ok := err.(interface{ Field(byte) string }); ok {
-			return DriverError{PostgreSQL, bun.Field('C'), bun.Field('F')}
+			return DriverError{Engine: PostgreSQL, Code: bun.Field('C'), File: bun.Field('F')}
+		}
+	case "errors.errorString": // pgconn.ErrConnClosed and mysql.ErrInvalidConn have no other type
+		switch err.Error() {
+		case "conn closed":
+			return DriverError{Engine: PostgreSQL, Code: postgresLost}
+		case "invalid connection":
+			return DriverError{Engine: MySQL, Code: mysqlLost}
 		}
 	case "mysql.MySQLError":
 		return DriverError{Engine: MySQL, Code: codeOf(v.FieldByName("Number"))}

@@ -1,117 +1,103 @@
 package fault
 
-import "sync"
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
 
-// Work identifies a job, or a message of one consumer.
-type Work struct {
-	Consumer string // empty for a job
-	ID       [16]byte
-}
-
-// Judge compares failing work with its neighbours, which are the messages, jobs and requests that
-// the same process handles on the same store. The zero value is ready for concurrent use.
+// Judge decides whether the failures of one store's work use attempts. It is safe for concurrent
+// use.
 //
-// A failure that looks like the database's is a strike against the work if its neighbours have
-// succeeded since its previous failure. Unless the cause is Server, it is also a strike if no
-// neighbour has failed. Work with too many strikes uses its attempts. The strikes are cancelled
-// when the neighbours begin to fail too.
+// A failure that could be the database's is free if the store's own statements failed during the
+// attempt, or fail now. Otherwise the store is healthy, and the failure is a strike against the
+// work. Its cause says how many strikes in a row are free.
 type Judge struct {
-	// Engine is that of the store. It must be set before the store is used.
+	// Engine is that of the store. It must be set before the store is used, as must Connect.
 	Engine Engine
+	// Connect opens a connection outside the store's pool, which the handlers may have exhausted.
+	// It is nil if the database has no server.
+	Connect func(context.Context) (Probe, error)
 
-	mu      sync.Mutex
-	totals  totals
-	failing map[Work]record
+	outage   moment // the last failure of the store's own statements
+	fullDisk moment // the last sign of a full disk
+	witness  witness
+	strikes  strikeTable
 }
 
-// totals counts the results of all work.
-type totals struct {
-	successes   int64
-	failures    int64 // those that were not the work's own
-	newFailures int64 // those among them that were the first of their work
+// NewJudge returns the Judge of a store that has no server yet.
+func NewJudge() *Judge { return &Judge{witness: witness{turn: make(chan struct{}, 1)}} }
+
+// moment is the last time at which something happened, if it ever did.
+type moment struct{ at atomic.Pointer[time.Time] }
+
+func (m *moment) set(t time.Time) { m.at.Store(&t) }
+
+func (m *moment) isSince(t time.Time) bool {
+	at := m.at.Load()
+	return at != nil && !at.Before(t)
 }
 
-// record describes the last failure of some work.
-type record struct {
-	totals  totals // just after that failure
-	strikes int
+// Failure describes a failed attempt.
+type Failure struct {
+	Err   error
+	Cause Cause
+	Began time.Time // when the attempt began
 }
 
-// maxFailing limits the memory of a Judge. Forgetting work only gives it further free runs.
-const maxFailing = 10_000
-
-// freeStrikes returns how many strikes cost nothing. Healthy work can lose several conflicts in a
-// row, and its neighbours succeed precisely because they win them.
+// freeStrikes returns how many failures in a row cost nothing although the store is healthy.
+// Healthy work can lose several conflicts, and one connection can break by itself.
 func freeStrikes(cause Cause) int {
 	switch cause {
 	case Conflict:
 		return 10
-	case Server:
+	case Connection, Resources, Storage:
 		return 3
 	}
-	return 2
+	return 0
 }
 
-// NoteSuccess records that work has committed its writes. A request passes the zero Work.
-func (j *Judge) NoteSuccess(w Work) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.totals.successes++
-	delete(j.failing, w)
-}
-
-// NoteOutage records a failure of the database that no attempt depends on, such as that of a
-// request or of the store's own statement.
-func (j *Judge) NoteOutage() {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.totals.failures++
-}
-
-// Charge records a failure, and reports whether it uses an attempt.
-func (j *Judge) Charge(w Work, cause Cause) (usesAttempt bool) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	usesAttempt, _ = j.charge(w, cause, j.failing[w].strikes)
-	return usesAttempt
-}
-
-// ChargeStored is Charge for work whose strikes are stored, and so shared by all processes.
-func (j *Judge) ChargeStored(w Work, cause Cause, stored int) (usesAttempt bool, strikes int) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.charge(w, cause, stored)
-}
-
-func (j *Judge) charge(w Work, cause Cause, strikes int) (usesAttempt bool, _ int) {
-	if cause == Own {
-		delete(j.failing, w)
-		return true, 0
-	}
-
-	// Some writes still succeed on a full disk, so successes count only if they keep up with the
-	// work that has begun to fail. Those before the first failure say nothing.
-	previous, hasFailedBefore := j.failing[w]
-	successes := j.totals.successes - previous.totals.successes
-	newFailures := j.totals.newFailures - previous.totals.newFailures
-	neighboursSucceed := hasFailedBefore && successes > 0 && successes >= newFailures
-	failsAlone := j.totals.failures == previous.totals.failures
+// ChargeStored reports whether a failure uses an attempt, for work that keeps its own number of
+// strikes. It returns the new number. It can wait for the database, even if ctx has ended.
+func (j *Judge) ChargeStored(ctx context.Context, f Failure, stored int) (usesAttempt bool, _ int) {
+	ctx = context.WithoutCancel(ctx)
+	strikes, free := stored+1, freeStrikes(f.Cause)
+	// An outage ends a row of strikes. One of them stays, so that the next attempt is watched.
+	afterOutage := min(stored, 1)
 
 	switch {
-	case neighboursSucceed, failsAlone && cause != Server:
-		strikes++
-	case hasFailedBefore && newFailures > 0:
-		strikes = 0
+	case f.Cause == Own:
+		return true, 0
+	case f.Cause == Store:
+		return false, afterOutage
+	case f.Cause == FullDisk: // small writes still succeed, so the store cannot tell
+		j.fullDisk.set(time.Now())
+		return false, afterOutage
+	case f.Cause != Conflict && j.hasOutage(ctx, f):
+		return false, afterOutage
+	case free == 0:
+		return true, 0
+	case strikes <= free:
+		return false, strikes
+	case f.Cause == Storage && j.lacksRoom(ctx, strikes > free+1):
+		j.fullDisk.set(time.Now())
+		return false, afterOutage
 	}
-
-	j.totals.failures++
-	if !hasFailedBefore {
-		j.totals.newFailures++
-	}
-	if j.failing == nil || !hasFailedBefore && len(j.failing) >= maxFailing {
-		j.failing = map[Work]record{}
-	}
-	j.failing[w] = record{j.totals, strikes}
-
-	return strikes > freeStrikes(cause) && (neighboursSucceed || failsAlone), strikes
+	return true, strikes
 }
+
+// NoteFailure records the result of one of the store's own statements, outside any transaction in
+// which a handler has run. A timeout is no evidence, because the statement may have waited for a
+// handler's lock or connection.
+func (j *Judge) NoteFailure(cause Cause) {
+	switch cause {
+	case Own, Timeout, Conflict:
+		return
+	case FullDisk, Storage:
+		j.fullDisk.set(time.Now())
+	}
+	j.outage.set(time.Now())
+}
+
+// HasMetFullDisk reports whether a write has failed for lack of room since the given time.
+func (j *Judge) HasMetFullDisk(since time.Time) bool { return j.fullDisk.isSince(since) }

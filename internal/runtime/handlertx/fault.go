@@ -1,7 +1,6 @@
 package handlertx
 
 import (
-	"context"
 	"errors"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/fault"
@@ -14,42 +13,50 @@ var ErrPermanent = errors.New("outbox: permanent failure")
 func CauseOf(err error, engine fault.Engine) fault.Cause {
 	known, isKnown := errors.AsType[*knownCause](err)
 	switch {
-	case err == nil, errors.Is(err, ErrPermanent), isKnown && known.cause == fault.Own:
+	case err == nil, errors.Is(err, ErrPermanent):
 		return fault.Own
+	case isKnown && (known.cause == fault.Own || known.cause == fault.Store):
+		return known.cause
 	case errors.Is(err, ErrReadOnly), errors.Is(err, ErrUnreachable), errors.Is(err, ErrKeyLocked):
-		return fault.Server
+		return fault.Store
 	case errors.Is(err, ErrSilent):
-		return fault.Ambiguous
+		return fault.Resources
 	case errors.Is(err, ErrConflict):
 		return fault.Conflict
 	}
 
-	fromDriver := fault.Find(err, engine)
-	cause := fromDriver.Cause()
-	if isKnown {
+	cause := fault.CauseOf(err, engine)
+	if isKnown && cause != fault.Timeout {
 		cause = known.cause
 	}
 
-	// A handler that took too long is to blame, even if its session was ended for that. A pooler
-	// ends a session with the same code whatever the reason, so that code says nothing here.
+	// A handler that took too long is to blame, even if its session was ended for that.
 	const idleTimeout, transactionTimeout = "25P03", "25P04"
-	switch {
-	case fromDriver.Code == idleTimeout, fromDriver.Code == transactionTimeout:
+	switch code := fault.Find(err, engine).Code; {
+	case code == idleTimeout, code == transactionTimeout:
 		return fault.Own
-	case errors.Is(err, ErrConnectionLost) && (cause != fault.Server || fromDriver.IsFromPooler()):
+	case errors.Is(err, ErrConnectionLost) && cause != fault.FullDisk && cause != fault.Storage:
 		return fault.Connection
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, ErrAbandoned):
+	case errors.Is(err, ErrAbandoned):
 		return fault.Own
 	}
 	return cause
 }
 
+// NoteFailure gives a judge the result of one of its store's own statements.
+func NoteFailure(judge *fault.Judge, err error) { judge.NoteFailure(CauseOf(err, judge.Engine)) }
+
+// MarkLost says that a general error of the network came from the store's own connection.
+func MarkLost(err error) error {
+	if fault.CauseOf(err, fault.AnyEngine) == fault.Unclear {
+		return WithCause(err, fault.Connection)
+	}
+	return err
+}
+
 // IsServerFault reports whether err is a failure of the database server that other work may meet
 // too. It reports false for an error that an inbox has charged to its message.
-func IsServerFault(err error) bool {
-	cause := CauseOf(err, fault.AnyEngine)
-	return cause == fault.Server || cause == fault.Ambiguous
-}
+func IsServerFault(err error) bool { return CauseOf(err, fault.AnyEngine).IsServers() }
 
 // IsInterrupted is IsServerFault, and also reports true for a lost connection.
 func IsInterrupted(err error) bool {
@@ -57,7 +64,7 @@ func IsInterrupted(err error) bool {
 }
 
 // WithCause returns an error with the text of err, for which CauseOf returns cause. A store uses it
-// if a handler has replaced the driver's error, and an inbox if it has charged a failure.
+// if a handler has replaced the driver's error, and an inbox to record its judge's verdict.
 func WithCause(err error, cause fault.Cause) error { return &knownCause{err, cause} }
 
 type knownCause struct {

@@ -106,6 +106,7 @@ var (
 	OldestRunning       = named("outboxgen_oldest_running_seconds")
 	BrokerProblems      = named("outboxgen_broker_problems")
 	CredentialsRejected = named("outboxgen_credentials_rejected")
+	DiskFull            = named("outboxgen_disk_full")
 	SequencesBehind     = named("outboxgen_sequences_behind")
 	CountIncomplete     = named("outboxgen_count_incomplete")
 )

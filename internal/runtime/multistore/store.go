@@ -242,6 +242,14 @@ func storeOf(ctx context.Context) *Store {
 	return st
 }
 
+// HasMetFullDisk is the method of the store's fault.Judge.
+func (st *Store) HasMetFullDisk(since time.Time) bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	wasReady := !st.named.IsZero()
+	return wasReady && st.Handle.Store.Judge.HasMetFullDisk(since)
+}
+
 // Logger returns a logger that names the store.
 func (st *Store) Logger() *slog.Logger { return st.log }
 

@@ -50,7 +50,7 @@ func StartPrivate(ctx context.Context, cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	dir, err := tempdir.New("outboxgen-mysql-")
+	dir, err := tempdir.NewIn(cmp.Or(cfg.Dir, os.TempDir()), "outboxgen-mysql-")
 	if err != nil {
 		return nil, err
 	}

@@ -27,6 +27,9 @@ type Config struct {
 	Flavour Flavour  // defaults to Default()
 	Flags   []string // override this package's flags; for example "--sql-mode=ANSI"
 	Binlog  bool     // write a binary log, which StartReplica needs
+	// Dir is the directory in which a private instance creates its own, such as a small file system
+	// that is to be full. Defaults to the system's directory for temporary files.
+	Dir string
 
 	// Durable syncs every commit to disk. Otherwise a commit survives the server's death but not
 	// the machine's, and the DSNs of the server's databases accept that loss.

@@ -5,15 +5,19 @@ package handlers_test
 import (
 	"cmp"
 	"fmt"
+	"io"
+	"net/http"
 	"testing"
 
 	"github.com/go-sql-driver/mysql"
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// cost says whether an error uses an attempt, if no other work runs.
+// cost says whether an error uses an attempt, while the store is healthy.
 type cost string
 
 const (
@@ -24,15 +28,15 @@ const (
 
 // errorKinds has the statement that provokes each kind of error, and the cost of that error if a
 // handler wraps it. As mere text, or if it is marked as permanent, each always uses an attempt.
-// Each also does in the end if other work succeeds.
+// Other work that succeeds changes nothing.
 var errorKinds = []struct {
 	family, name, statement string
 	wrapped                 cost
 }{
 	{"postgresql", "FullDisk", raising("53100"), never},
-	{"postgresql", "NoConnection", raising("53300"), never},
-	{"postgresql", "Shutdown", raising("57P03"), never},
-	{"postgresql", "IOError", raising("58030"), never},
+	{"postgresql", "NoConnection", raising("53300"), repeated},
+	{"postgresql", "OtherDatabaseIsStarting", raising("57P03"), always},
+	{"postgresql", "IOError", raising("58030"), repeated},
 	{"postgresql", "NoMemoryOrLocks", raising("53200"), repeated},
 	{"postgresql", "EndedSession", raising("57P01"), repeated},
 	{"postgresql", "Deadlock", raising("40P01"), repeated},
@@ -41,9 +45,10 @@ var errorKinds = []struct {
 	{"postgresql", "CodeInTheData", "SELECT '(SQLSTATE 53100)'::integer", always},
 
 	{"mysql", "FullDisk", signalling(1021), never},
-	{"mysql", "NoConnection", signalling(1040), never},
-	{"mysql", "Shutdown", signalling(1053), never},
-	{"mysql", "IOError", signalling(1030), never},
+	{"mysql", "NoConnection", signalling(1040), repeated},
+	{"mysql", "NoConnectionAtRDSProxy", signalling(9501), repeated},
+	{"mysql", "Shutdown", signalling(1053), repeated},
+	{"mysql", "IOError", signalling(1030), repeated},
 	{"mysql", "FullDiskOrTable", signalling(1114), repeated},
 	{"mysql", "NoMemory", signalling(1041), repeated},
 	{"mysql", "Deadlock", signalling(1213), repeated},
@@ -66,7 +71,10 @@ func signalling(number int) string {
 }
 
 func TestWhichErrorsUseAnAttempt(t *testing.T) {
-	rows := []row{{"OtherEngine", otherEnginesError, "consumer job endpoint", ""}}
+	rows := []row{
+		{"OtherEngine", otherEnginesError, "consumer job endpoint", ""},
+		{"OtherSystem", otherSystemsError, everyKind, ""},
+	}
 	for _, k := range errorKinds {
 		rows = append(rows, row{k.name, func(w *world) {
 			err := w.provoke(k.statement)
@@ -76,9 +84,9 @@ func TestWhichErrorsUseAnAttempt(t *testing.T) {
 
 			if k.wrapped == never {
 				succeed := func() { w.want("other work", w.kinds["endpoint"]()(tx.write), done) }
-				w.want("beside other work", w.costOf(err, succeed), repeated)
+				w.want("beside other work", w.costOf(err, succeed), never)
 			}
-		}, "consumer job", k.family})
+		}, "consumer job endpoint", k.family})
 	}
 	runTable(t, rows)
 }
@@ -112,6 +120,16 @@ func (w *world) costOf(err error, between func()) cost {
 		}
 	}
 	return never
+}
+
+// otherSystemsError has the errors of a provider, and of another database, that are down.
+func otherSystemsError(w *world) {
+	down := tcpproxy.New(w.T, "").Address()
+	_, provider := new(http.Client).Get("http://" + down)
+	_, database := pgx.Connect(w.Context(), "postgres://"+down)
+	for _, err := range []error{provider, database, io.ErrUnexpectedEOF} {
+		w.want(fmt.Sprint(err), w.costOf(fmt.Errorf("call: %w", err), nil), always)
+	}
 }
 
 func otherEnginesError(w *world) {

@@ -3,6 +3,7 @@
 package handlers_test
 
 import (
+	"bytes"
 	"context"
 	"database/sql"
 	"database/sql/driver"
@@ -32,11 +33,27 @@ const (
 
 // wire lies below a driver, and calls a function at one moment of one request.
 type wire struct {
+	fatalText atomic.Pointer[string] // see cutNextRequest
+
 	mu        sync.Mutex
 	remaining int // the requests up to and including the chosen one
 	at        moment
 	strike    func() // nil once it has been called
+	conns     []net.Conn
 }
+
+// cut closes the connections to a server that were opened through the wire.
+func (w *wire) cut() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, conn := range w.conns {
+		_ = conn.Close()
+	}
+	w.conns = nil
+}
+
+// cutNextRequest closes only the connection that next sends a request with a text.
+func (w *wire) cutNextRequest(text string) { w.fatalText.Store(&text) }
 
 func (w *wire) arm(request int, at moment, strike func()) {
 	w.mu.Lock()
@@ -82,6 +99,9 @@ func (w *wire) DialContext(ctx context.Context, network, address string) (net.Co
 	if err != nil {
 		return nil, err
 	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.conns = append(w.conns, conn)
 	return &wireConn{Conn: conn, wire: w}, nil
 }
 
@@ -100,6 +120,10 @@ type wireConn struct {
 }
 
 func (c *wireConn) Write(request []byte) (int, error) {
+	if text := c.wire.fatalText.Load(); text != nil && bytes.Contains(request, []byte(*text)) {
+		c.wire.fatalText.Store(nil)
+		defer func() { _ = c.Close() }()
+	}
 	isChosen := c.wire.begin()
 	c.isChosen.Store(isChosen)
 	c.wire.reach(unsent, isChosen)

@@ -62,7 +62,7 @@ type Instance struct {
 // NewInstance returns the state of a store that has no database.
 func NewInstance() *Instance {
 	return &Instance{
-		Doorbell: new(doorbell.Bell), Judge: new(fault.Judge),
+		Doorbell: new(doorbell.Bell), Judge: fault.NewJudge(),
 		ServerChanges: func() int64 { return 0 }, DropIdle: func() {},
 	}
 }

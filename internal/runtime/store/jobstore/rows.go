@@ -122,7 +122,7 @@ type Move struct {
 
 	// These fields are stored together with Error.
 	ErrorClass ErrorClass // defaults to ErrorOwn
-	// Strikes counts the recent failures that looked like the database's, but spared other work.
+	// Strikes counts the failures in a row that looked like those of a database that was healthy.
 	Strikes int
 }
 

@@ -63,6 +63,7 @@ func New(c Catalogue, pool *sql.DB, consumers int, generated any) *sqlstore.Stor
 
 	instance := c.NewInstance(pool)
 	instance.ServerChanges = s.server.CountSwitchovers
+	instance.Judge.Connect = s.openProbe
 	return sqlstore.New(c.Catalogue, instance, s, generated)
 }
 

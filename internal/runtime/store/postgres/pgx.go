@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/fault"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
@@ -34,6 +35,7 @@ type pgxPool struct {
 	s            *engine
 	transactions func() *pgxtx.Pool
 	handlers     *pgxtx.Pool
+	judge        *fault.Judge
 }
 
 // NewPgx returns the store of a catalogue in the database of pool. Consumers is the number of the
@@ -48,6 +50,8 @@ func NewPgx(c Catalogue, pool *pgxpool.Pool, consumers int, generated any) *sqls
 
 	instance := c.NewInstance(pool)
 	pgxtx.SetBarrier(instance, pool)
+	p.judge = instance.Judge
+	p.judge.Connect = p.openProbe
 	return sqlstore.New(c.Catalogue, instance, p.s, generated)
 }
 
@@ -153,7 +157,19 @@ func (p *pgxPool) transactJobs(
 func (p *pgxPool) reserveForJobs(ctx context.Context) (jobstore.Reserved, error) {
 	extra, err := pgxtx.ExtraPool(context.WithoutCancel(ctx), p.Pool, 1)
 	q := p.s.jobsIn(planned{extra, queries.PlanRead})
-	run := func(_ context.Context, f func(jobstore.Statements) error) error { return f(q) }
+
+	// The pool replaces a broken connection without an error, so only its counters show the loss.
+	var losses int64
+	run := func(_ context.Context, f func(jobstore.Statements) error) error {
+		err := f(q)
+		stat := extra.Stat()
+		retired := stat.MaxLifetimeDestroyCount() + stat.MaxIdleDestroyCount()
+		if lost := stat.NewConnsCount() - retired - 1; lost > losses {
+			losses = lost
+			p.judge.NoteFailure(fault.Connection)
+		}
+		return err
+	}
 	return jobstore.Reserved{Run: run, Close: extra.Close}, err
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/fault"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
@@ -32,12 +33,7 @@ type sqlPool struct {
 func NewSQL(c Catalogue, pool *sql.DB, consumers int, generated any) *sqlstore.Store {
 	p := new(sqlPool)
 	p.s = newEngine(c, p)
-	p.DB = pgsql.New(pool, func(driverConn any) any {
-		if conn := native(driverConn); conn != nil {
-			return conn
-		}
-		return nil
-	})
+	p.DB = pgsql.New(pool, identify)
 	p.HasSchema = c.Settings.Names.Schema != ""
 	if c.HasHandlers() {
 		p.Share(c.Settings.CountOwners(consumers))
@@ -45,7 +41,18 @@ func NewSQL(c Catalogue, pool *sql.DB, consumers int, generated any) *sqlstore.S
 
 	instance := c.NewInstance(pool)
 	p.SetBarrier(instance)
+	instance.Judge.Connect = func(ctx context.Context) (fault.Probe, error) {
+		return p.openProbe(ctx, pool)
+	}
 	return sqlstore.New(c.Catalogue, instance, p.s, generated)
+}
+
+// identify returns pgx's connection behind a driver's, or nil for another driver.
+func identify(driverConn any) any {
+	if conn := native(driverConn); conn != nil {
+		return conn
+	}
+	return nil
 }
 
 // DetachedSQL returns a store without a pool, which works only in its callers' transactions.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/enclosing"
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
@@ -141,8 +142,14 @@ func (s *Store) transactAndWake(
 
 	writes := s.Doorbell.Hold()
 	defer func() { writes.End(err == nil) }()
-	return s.engine.TransactAt(ctx, level, func(tx any) error {
+	hasBegun := false
+	err = s.engine.TransactAt(ctx, level, func(tx any) error {
+		hasBegun = true
 		writes.Watch(tx)
 		return f(tx)
 	})
+	if !hasBegun { // only the store's own statements have run
+		handlertx.NoteFailure(s.Judge, err)
+	}
+	return err
 }

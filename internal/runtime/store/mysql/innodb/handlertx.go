@@ -220,7 +220,7 @@ func (t handlerTx) Diagnose(ctx context.Context, cause error) handlertx.State {
 		// A handler may replace the driver's error, so the server is asked for the last one.
 		_ = t.tx.QueryRowContext(ctx, "SHOW ERRORS LIMIT 1").Scan(&level, &last, &text)
 		err := fmt.Errorf("server: Error %s (HY000): %s", last, text)
-		if met := (fault.DriverError{Engine: fault.MySQL, Code: last}).Cause(); met != fault.Own {
+		if met := (fault.DriverError{Engine: fault.MySQL, Code: last}).Cause(); !met.BlamesWork() {
 			t.conn.refusal = handlertx.WithCause(err, met)
 		} else if handlertx.IsReadOnly(err) {
 			t.conn.refusal = err

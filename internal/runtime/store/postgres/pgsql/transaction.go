@@ -100,7 +100,9 @@ func (d *DB) beginOn(
 	t := &transaction{conn: c, tx: tx, abort: abort}
 	defer func() {
 		defer time.AfterFunc(rollbackTimeout, abort).Stop()
-		_ = tx.Rollback()
+		if failed := tx.Rollback(); failed != nil && failed != sql.ErrTxDone {
+			err = handlertx.MarkLost(err)
+		}
 		suspect := err != nil && ctx.Err() == nil && (t.isJob || handlertx.IsReadOnly(err))
 		if suspect && d.leaveIfReadOnly(life, c) {
 			err = handlertx.MarkReadOnly(err)
@@ -142,7 +144,7 @@ func (d *DB) TransactAt(
 		if err == nil && handlertx.SQLState(probe) == inFailedTransaction {
 			return probe
 		}
-		return cmp.Or(err, handlertx.DoubtIfEnded(ctx))
+		return cmp.Or(handlertx.MarkLost(err), handlertx.DoubtIfEnded(ctx))
 	})
 }
 

@@ -45,6 +45,9 @@ func (t *tx) checkFailure(err error, isHandler bool) error {
 		t.pool.leaveIfReadOnly(t.ctx, t.conn) {
 		return handlertx.MarkReadOnly(err)
 	}
+	if err != nil && !isHandler && !t.inUse() && t.conn.IsClosed() {
+		return handlertx.MarkLost(err)
+	}
 	if err != nil && isHandler && !t.inUse() && t.metFault != fault.Own {
 		return handlertx.WithCause(err, t.metFault)
 	}

@@ -76,8 +76,8 @@ func (t handlerTx) Leave(ctx context.Context, _ time.Duration) error {
 
 func (t handlerTx) Diagnose(ctx context.Context, cause error) handlertx.State {
 	// SQLite itself rolls back after an interrupted statement, or if it cannot write.
-	bySQLite := handlertx.IsCancelled(cause) ||
-		fault.Find(cause, fault.SQLite).Cause() == fault.Server
+	met := fault.Find(cause, fault.SQLite).Cause()
+	bySQLite := handlertx.IsCancelled(cause) || met == fault.FullDisk || met == fault.Storage
 	if !bySQLite && t.Undo(ctx) == handlertx.ErrEnded || t.end() {
 		return handlertx.Ended
 	}
