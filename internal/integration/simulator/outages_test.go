@@ -10,11 +10,13 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
@@ -132,17 +134,19 @@ func TestRepeatedOutagesKillNoHealthyWork(t *testing.T) {
 		var next atomic.Int64 // the index of the coming outage
 		var waiting sync.Map  // from a label to the outage for which its handler waits
 		for _, label := range labels {
-			p.fail(label, action(func(ctx context.Context, _ any) error {
+			p.fail(label, behaviour(func(context.Context, any) error {
 				n := int(next.Load())
 				if n == outages {
 					return nil
 				}
 				waiting.Store(label, n)
+				defer waiting.Delete(label)
 				select {
 				case <-ended[n]:
-				case <-ctx.Done():
+					return nil
+				case <-time.After(4 * time.Second): // so that no handler reaches its timeout
+					return inbox.Snooze(0)
 				}
-				return ctx.Err()
 			}))
 		}
 		p.publish("a")
@@ -160,11 +164,12 @@ func TestRepeatedOutagesKillNoHealthyWork(t *testing.T) {
 			if p.givenUp() > 0 {
 				p.Fatalf("healthy work was given up after %d outages", n)
 			}
-			if quick := fmt.Sprint("q", n); p.IntN(2) == 0 {
-				p.submit("keyed", quick)
+			if quick := fmt.Sprint(n); p.IntN(2) == 0 {
+				p.request("direct", quick, http.StatusOK)
 				p.await(quick)
 			}
 
+			p.setTime("inbox_hold", "due_at", longAgo) // an outage can leave a retry's lease behind
 			p.gateway.crash(p.T, p.IntN(3) == 0)
 			next.Add(1)
 			close(ended[n])
@@ -174,7 +179,7 @@ func TestRepeatedOutagesKillNoHealthyWork(t *testing.T) {
 }
 
 // badKeys are 50 keys without a special meaning in the stories.
-const badKeys = "abcdefghijklmnopqrtvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+const badKeys = "abcdefghijklmnopqrtvwxyz0123456789!#$%&()*,.:<=>@^"
 
 // The work always fails as a database would, which is healthy. Nothing else runs.
 func TestBadWorkDiesHoweverManyCopiesItHas(t *testing.T) {
@@ -195,7 +200,7 @@ func TestBadWorkDiesHoweverManyCopiesItHas(t *testing.T) {
 			for _, key := range badKeys[:counts[round]] {
 				label, statement := fmt.Sprintf("%c%d", key, round), statements[p.IntN(2)]
 				labels = append(labels, label)
-				bad := action(func(ctx context.Context, tx any) error {
+				bad := behaviour(func(ctx context.Context, tx any) error {
 					return wrap(tx).exec(ctx, statement)
 				})
 				p.fail(label, bad)

@@ -241,7 +241,7 @@ func (p *process) handle(ctx context.Context, tx any, label string) error {
 	}
 	time.Sleep(time.Millisecond) // other messages gather meanwhile
 	err := p.w.failureOf(label)
-	if act, ok := err.(action); ok {
+	if act, ok := err.(behaviour); ok {
 		return act(ctx, tx)
 	}
 	if err == errKills {

@@ -33,10 +33,10 @@ var (
 	errKills = errors.New("the handler kills its process")
 )
 
-// action, in place of an error, makes a handler call a function and return its result.
-type action func(ctx context.Context, tx any) error
+// behaviour, in place of an error, makes a handler call a function and return its result.
+type behaviour func(ctx context.Context, tx any) error
 
-func (action) Error() string { return "an action" }
+func (behaviour) Error() string { return "a behaviour" }
 
 // trial is one run of a story. Its methods are what the story's users and operators do. Like
 // careful people, they repeat a step that has failed, and trust one that has succeeded.

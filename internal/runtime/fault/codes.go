@@ -101,7 +101,7 @@ func mysqlCause(number string) Cause {
 		"1461", // too many prepared statements
 		"1047": // a cluster's node is not ready
 		return Resources
-	case mysqlLost, "1053": // the second is a shutdown
+	case mysqlLost, "1053", "1927": // the others are a shutdown, and a session that MariaDB killed
 		return Connection
 	case "1045": // a refused login
 		return Unclear

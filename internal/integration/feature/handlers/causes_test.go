@@ -47,6 +47,7 @@ var errorKinds = []struct {
 	{"mysql", "FullDisk", signalling(1021), never},
 	{"mysql", "NoConnection", signalling(1040), repeated},
 	{"mysql", "NoConnectionAtRDSProxy", signalling(9501), repeated},
+	{"mysql", "KilledSession", signalling(1927), repeated},
 	{"mysql", "Shutdown", signalling(1053), repeated},
 	{"mysql", "IOError", signalling(1030), repeated},
 	{"mysql", "FullDiskOrTable", signalling(1114), repeated},
