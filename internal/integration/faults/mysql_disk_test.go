@@ -7,6 +7,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,15 +49,22 @@ func tellFullDisk(w *world, disk *disk, config mysqlenv.Config) {
 	store := events.NewStore(db)
 
 	// The store's large write for this message must not leave room for the later ones.
-	if got := deliver(w, store, "INSERT INTO small VALUES ('')"); got != inbox.OutcomeParked {
+	overfill := "INSERT INTO small VALUES ('')" + strings.Repeat(", ('')", 2000)
+	if got := deliver(w, store, overfill); got != inbox.OutcomeParked {
 		w.Errorf("a message that fills its own table: got %v, want it parked", got)
 	}
 	if parts.Of(store).Judge.HasMetFullDisk(time.Time{}) {
 		w.Error("a full table is reported as a full disk")
 	}
 
-	const grow = "INSERT INTO large VALUES (REPEAT('x', 1000000))"
+	// MariaDB can abort if it has to undo a larger statement on a full disk.
+	const grow = "INSERT INTO large VALUES (REPEAT('x', 7000))"
 	disk.fill(w)
+	for range 100_000 {
+		if _, err := db.Exec(grow); err != nil {
+			break
+		}
+	}
 	if got := deliver(w, store, grow); got != inbox.OutcomeFailed {
 		w.Errorf("a message on a full disk: got %v, want it retried", got)
 	}
@@ -68,24 +76,22 @@ func tellFullDisk(w *world, disk *disk, config mysqlenv.Config) {
 	if got := deliver(w, store, grow); got != inbox.OutcomeApplied {
 		w.Errorf("a message on a disk with room: got %v, want it applied", got)
 	}
-	var audited int
-	must(w.T, db.QueryRow("SELECT count(*) FROM outbox_action").Scan(&audited))
-	if audited != 0 {
-		w.Errorf("the large writes have left %d rows", audited)
+	if got := deliver(w, store, overfill); got != inbox.OutcomeParked {
+		w.Errorf("a message that fills its own table afterwards: got %v, want it parked", got)
+	}
+	var left int
+	must(w.T, db.QueryRow("SELECT count(*) FROM outbox_probe").Scan(&left))
+	if left != 0 {
+		w.Errorf("the large writes have left %d rows", left)
 	}
 }
 
-// deliver offers a message with one attempt up to ten times. Its handler runs a statement so often
-// that the table has to grow.
+// deliver offers a message with one attempt up to ten times. Its handler runs a statement.
 func deliver(w *world, store *events.Store, statement string) (outcome inbox.Outcome) {
 	m := &outbox.Message{ID: uuid.New(), Type: "thing.happened", Version: 1}
 	handle := func(ctx context.Context, tx *sql.Tx, _ *outbox.Message) error {
-		for range 100 {
-			if _, err := tx.ExecContext(ctx, statement); err != nil {
-				return err
-			}
-		}
-		return nil
+		_, err := tx.ExecContext(ctx, statement)
+		return err
 	}
 	consumer := inbox.New("books", store, map[string]inbox.Route[*sql.Tx]{m.TypeName(): handle}).
 		Configure(inbox.Config{MaxAttempts: 1, OnFailure: inbox.PolicyPark})

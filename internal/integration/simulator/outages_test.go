@@ -117,6 +117,14 @@ func runOutagePlan(t *testing.T, s sweptServer, seed uint64, run func(outagePlan
 	tell(t, engine, false, plan, new(injector))
 }
 
+// longAgo returns a past time in the engine's SQL.
+func (p outagePlan) longAgo() string {
+	if p.server.flavour != "" {
+		return "0"
+	}
+	return "'epoch'"
+}
+
 // givenUp returns the number of the messages and jobs that have used their attempt.
 func (p outagePlan) givenUp() int {
 	return p.rows("inbox_dead WHERE blocking AND attempts > 0") + p.rows("job WHERE state = 'dead'")
@@ -169,7 +177,8 @@ func TestRepeatedOutagesKillNoHealthyWork(t *testing.T) {
 				p.await(quick)
 			}
 
-			p.setTime("inbox_hold", "due_at", longAgo) // an outage can leave a retry's lease behind
+			// An outage can leave the lease of a retry behind, which would last for 30 s.
+			p.change("UPDATE inbox_hold SET due_at = " + p.longAgo())
 			p.gateway.crash(p.T, p.IntN(3) == 0)
 			next.Add(1)
 			close(ended[n])

@@ -10,8 +10,8 @@ import (
 type Probe struct {
 	// Read reads one of the store's tables.
 	Read func(context.Context) error
-	// WriteLarge writes so much that the database needs more room, and keeps nothing. It is nil
-	// unless the engine's codes leave a full disk in doubt.
+	// WriteLarge writes so much that the database needs more room. It is nil unless the
+	// engine's codes leave a full disk in doubt.
 	WriteLarge func(context.Context) error
 	// Close must not wait for the server.
 	Close func()

@@ -1,16 +1,12 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
 	"database/sql"
-	"encoding/hex"
-
-	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/fault"
 	"github.com/outboxgen/outboxgen/internal/runtime/sqlconn"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/query"
 )
 
 // openProbe implements fault.Judge.Connect.
@@ -35,39 +31,41 @@ func (s *engine) openProbe(ctx context.Context) (fault.Probe, error) {
 	}, nil
 }
 
-// A large write has this many rows and bytes in each. InnoDB extends a table by 4 MiB at a time, so
-// the write needs more room than any ordinary one that has failed.
-const largeWriteRows, largeWriteRowBytes = 32, 512 << 10
+// largeWriteRows makes an empty table grow to 12 MiB, with InnoDB's reserves. Other tables grow by
+// at most 4 MiB at a time, so the write needs more room than any ordinary one that has failed.
+const largeWriteRows = 512
 
-// writeLarge writes to the audit log, which is small and which no running work uses, and rolls
-// back. It then shrinks the table, because the next large write must not fit into its free pages.
+// writeLarge fills outbox_probe. If that succeeds, it empties and shrinks the table, because the
+// next large write must not fit into free pages.
 func (s *engine) writeLarge(ctx context.Context, conn *sql.Conn) error {
-	if err := s.insertAndRollBack(ctx, conn); err != nil {
+	table := "`" + s.Settings.Names.Outbox + "outbox_probe`"
+	if err := fill(ctx, conn, table); err != nil {
 		return err
 	}
 
 	// The rebuild needs only SELECT and INSERT. It gives way to a backup that has read the table.
-	if _, err := conn.ExecContext(ctx, "SET SESSION lock_wait_timeout = 1"); err == nil {
-		table := "`" + s.Settings.Names.Outbox + "outbox_action`"
-		_, _ = conn.ExecContext(ctx, "OPTIMIZE NO_WRITE_TO_BINLOG TABLE "+table)
+	for _, statement := range []string{
+		"DELETE FROM " + table, "SET SESSION lock_wait_timeout = 1",
+		"OPTIMIZE NO_WRITE_TO_BINLOG TABLE " + table,
+	} {
+		if _, err := conn.ExecContext(ctx, statement); err != nil {
+			break // the next large write tries again
+		}
 	}
 	return nil
 }
 
-func (s *engine) insertAndRollBack(ctx context.Context, conn *sql.Conn) error {
+// fill leaves InnoDB nothing to undo, because the server aborts if a rollback lacks room, as it
+// does in a small table on a full disk. Each statement therefore inserts one row that fits into a
+// page, and the transaction commits even after a failure.
+func fill(ctx context.Context, conn *sql.Conn, table string) error {
 	tx, err := conn.BeginTx(ctx, nil)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = tx.Rollback() }()
-
-	noise := make([]byte, largeWriteRowBytes/2) // a file system may compress anything else
-	for range largeWriteRows {
-		_, _ = rand.Read(noise)
-		row := query.RecordActionParams{ID: uuid.New(), Reason: hex.EncodeToString(noise)}
-		if err := s.queriesOn(tx).RecordAction(ctx, row); err != nil {
-			return err
-		}
+	insert := "INSERT INTO " + table + " (padding) VALUES (REPEAT('x', @@innodb_page_size DIV 3))"
+	for n := 0; n < largeWriteRows && err == nil; n++ {
+		_, err = tx.ExecContext(ctx, insert)
 	}
-	return nil
+	return cmp.Or(err, tx.Commit())
 }
