@@ -11,6 +11,9 @@ func (e DriverError) Cause() Cause {
 	case PostgreSQL:
 		return e.postgresCause()
 	case MySQL:
+		if e.File == mysqlTemporaryFile && mysqlCause(e.Code) == FullDisk {
+			return Resources // as on PostgreSQL, the disk has room again
+		}
 		return mysqlCause(e.Code)
 	case SQLite:
 		return sqliteCause(e.Code)
@@ -32,7 +35,7 @@ func (e DriverError) IsRefusedCommit() bool {
 	switch e.Engine {
 	case PostgreSQL: // a trigger can raise any code, but these classes report an interruption
 		isInterrupted := strings.HasPrefix(e.Code, "08") || strings.HasPrefix(e.Code, "57")
-		return e.Code != "" && !isInterrupted
+		return e.Code != "" && !isInterrupted && !e.isFromPooler()
 	case SQLite:
 		const constraint = "19"
 		return e.Code == constraint
@@ -40,16 +43,20 @@ func (e DriverError) IsRefusedCommit() bool {
 	return false
 }
 
-// These source files of PostgreSQL write the data of all sessions, or the temporary files and the
-// shared memory of one statement.
+// These source files of PostgreSQL write the tables, or the logs of all sessions, or the temporary
+// files and the shared memory of one statement, or they pass on the errors of a foreign server.
 var (
-	storageFiles   = []string{"md.c", "fd.c", "slru.c", "xlog.c"}
+	tableFiles     = []string{"md.c", "fd.c"}
+	logFiles       = []string{"slru.c", "xlog.c"}
 	temporaryFiles = []string{"buffile.c", "dsm_impl.c"}
+	foreignFiles   = []string{"connection.c", "dblink.c"}
 )
 
 func (e DriverError) postgresCause() Cause {
 	if e.isFromPooler() { // it has no room or no server
 		return Resources
+	} else if slices.Contains(foreignFiles, e.File) {
+		return Own
 	}
 
 	isTemporary := slices.Contains(temporaryFiles, e.File)
@@ -60,23 +67,22 @@ func (e DriverError) postgresCause() Cause {
 		}
 		return FullDisk
 	case "XX000", "42501":
-		// PostgreSQL has no codes of their own for a disk quota and a read-only file system.
-		if isTemporary {
+		// PostgreSQL has no codes of their own for a disk quota and a read-only file system. In a
+		// log, the same code can also mean that one row refers to a damaged part.
+		if isTemporary || slices.Contains(logFiles, e.File) {
 			return Resources
-		} else if slices.Contains(storageFiles, e.File) {
+		} else if slices.Contains(tableFiles, e.File) {
 			return FullDisk
 		}
 	case "53000", "53200", "53300", "58000", "58030":
 		// No more files, no memory or too many locks, too many connections, an I/O error.
 		return Resources
-	case "57P01", "57P02": // an ended session, a crash
+	case "57P01", "57P02", postgresLost: // an ended session, a crash
 		return Connection
 	case "57P03", "": // a start or shutdown, no answer
 		return Down
-	case postgresLost:
-		if e.File == "" { // otherwise it concerns a foreign server
-			return Connection
-		}
+	case "28000", "28P01": // a refused login
+		return Unclear
 	}
 
 	if e.IsOfLogin {
@@ -98,12 +104,13 @@ func mysqlCause(number string) Cause {
 		"23", "1016", "1024", // a file cannot be read
 		"1036",              // a read-only file system, or a table that is meant to be read-only
 		"5", "1037", "1041", // no memory
-		"1461", // too many prepared statements
-		"1047": // a cluster's node is not ready
+		"1206", "1461", "1637", // too many locks, prepared statements or transactions
+		"1047", "3100": // a cluster is not ready, or refuses a commit
 		return Resources
-	case mysqlLost, "1053", "1927": // the others are a shutdown, and a session that MariaDB killed
+	case mysqlLost, "1053", "1927", "3169", // the others are a shutdown and a killed session
+		"1152", "1158", "1159", "1160", "1161": // the server has noticed the loss
 		return Connection
-	case "1045": // a refused login
+	case "1045", "1129", "3032": // a refused login
 		return Unclear
 	}
 	return Own

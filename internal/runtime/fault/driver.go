@@ -9,6 +9,7 @@ import (
 	"net"
 	"reflect"
 	"strconv"
+	"strings"
 )
 
 // CauseOf classifies an error of a driver of the engine, of the network or of a context.
@@ -40,11 +41,15 @@ type DriverError struct {
 	// Code is PostgreSQL's SQLSTATE, MySQL's error number or SQLite's primary result code. It is
 	// empty if pgx could not connect and got no answer from a server.
 	Code string
-	// File is the source file of PostgreSQL that raised the error. A pooler names none.
+	// File is the source file of PostgreSQL that raised the error. A pooler names none. On
+	// MySQL, it is mysqlTemporaryFile if the error concerns the temporary table of one statement.
 	File string
 	// IsOfLogin reports that pgx got the error while it was opening a connection.
 	IsOfLogin bool
 }
+
+// mysqlTemporaryFile begins the names of MySQL's temporary tables, in every language.
+const mysqlTemporaryFile = "#sql"
 
 // These are the codes that the servers' own client libraries give to a lost connection.
 const postgresLost, mysqlLost = "08003", "2013"
@@ -69,9 +74,11 @@ func Find(err error, engine Engine) (found DriverError) {
 		wrapped = e.Unwrap()
 	}
 	for _, e := range wrapped {
-		if inner := Find(e, engine); inner.Engine != "" {
+		if inner := Find(e, engine); inner.Code != "" {
 			inner.IsOfLogin = inner.IsOfLogin || found.IsOfLogin
 			return inner
+		} else if inner.Engine != "" { // another of the server's addresses may have answered
+			found = inner
 		}
 	}
 	return found
@@ -102,7 +109,11 @@ func read(err error) DriverError {
 			return DriverError{Engine: MySQL, Code: mysqlLost}
 		}
 	case "mysql.MySQLError":
-		return DriverError{Engine: MySQL, Code: codeOf(v.FieldByName("Number"))}
+		found := DriverError{Engine: MySQL, Code: codeOf(v.FieldByName("Number"))}
+		if strings.Contains(codeOf(v.FieldByName("Message")), mysqlTemporaryFile) {
+			found.File = mysqlTemporaryFile
+		}
+		return found
 	case "sqlite3.ErrorCode", "sqlite3.ExtendedErrorCode":
 		return sqliteError(v)
 	case "sqlite.Error", "sqlite3.Error":

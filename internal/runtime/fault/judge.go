@@ -80,7 +80,6 @@ func (j *Judge) ChargeStored(ctx context.Context, f Failure, stored int) (usesAt
 	case strikes <= free:
 		return false, strikes
 	case f.Cause == Storage && j.lacksRoom(ctx, strikes > free+1):
-		j.fullDisk.set(time.Now())
 		return false, afterOutage
 	}
 	return true, strikes

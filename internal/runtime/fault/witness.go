@@ -20,8 +20,10 @@ type Probe struct {
 const (
 	// readTimeout limits a read, and also the opening of a connection.
 	readTimeout = 5 * time.Second
-	// writeTimeout limits a large write.
-	writeTimeout = 10 * time.Second
+	// writeTimeout limits a large write, which takes hundreds of round trips.
+	writeTimeout = 30 * time.Second
+	// writeValidity is how long the result of a large write can be used again; see lacksRoom.
+	writeValidity = 10 * time.Second
 	// witnessInterval is the time between reads while attempts are watched, so that no limit on
 	// idleness ends the connection. An unwatched connection is closed after at most that time.
 	witnessInterval = time.Second
@@ -157,7 +159,7 @@ func (j *Judge) isRefusedToo(ctx context.Context, f Failure) bool {
 func (j *Judge) lacksRoom(ctx context.Context, hasFailedWithRoom bool) bool {
 	since, w := time.Now(), &j.witness
 	if hasFailedWithRoom {
-		since = since.Add(-writeTimeout)
+		since = since.Add(-writeValidity)
 	}
 
 	w.turn <- struct{}{}
@@ -175,12 +177,16 @@ func (j *Judge) lacksRoom(ctx context.Context, hasFailedWithRoom bool) bool {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	if j.causeWithin(ctx, w.probe.WriteLarge(ctx)) == Own {
+	cause := j.causeWithin(ctx, w.probe.WriteLarge(ctx))
+	switch cause {
+	case Own, Conflict: // the role may lack a right, or another replica may be writing too
 		w.written.set(began)
 		return false
+	case Timeout: // MySQL waits for room for its binary log
+		cause = FullDisk
 	}
 	w.close()
-	j.NoteFailure(FullDisk)
+	j.NoteFailure(cause)
 	return true
 }
 

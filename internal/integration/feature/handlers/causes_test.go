@@ -45,6 +45,7 @@ var errorKinds = []struct {
 	{"postgresql", "CodeInTheData", "SELECT '(SQLSTATE 53100)'::integer", always},
 
 	{"mysql", "FullDisk", signalling(1021), never},
+	{"mysql", "OwnTemporaryTable", signalling(1021) + ", MESSAGE_TEXT = '(/tmp/#sql1)'", repeated},
 	{"mysql", "NoConnection", signalling(1040), repeated},
 	{"mysql", "NoConnectionAtRDSProxy", signalling(9501), repeated},
 	{"mysql", "KilledSession", signalling(1927), repeated},

@@ -31,8 +31,8 @@ func (s *engine) openProbe(ctx context.Context) (fault.Probe, error) {
 	}, nil
 }
 
-// largeWriteRows makes an empty table grow to 12 MiB, with InnoDB's reserves. Other tables grow by
-// at most 4 MiB at a time, so the write needs more room than any ordinary one that has failed.
+// largeWriteRows makes an empty table grow to 12 MiB, with InnoDB's reserves. By default, other
+// tables grow by at most 4 MiB at a time, so the write needs more room than an ordinary one.
 const largeWriteRows = 512
 
 // writeLarge fills outbox_probe. If that succeeds, it empties and shrinks the table, because the
@@ -59,13 +59,13 @@ func (s *engine) writeLarge(ctx context.Context, conn *sql.Conn) error {
 // does in a small table on a full disk. Each statement therefore inserts one row that fits into a
 // page, and the transaction commits even after a failure.
 func fill(ctx context.Context, conn *sql.Conn, table string) error {
-	tx, err := conn.BeginTx(ctx, nil)
-	if err != nil {
-		return err
-	}
-	insert := "INSERT INTO " + table + " (padding) VALUES (REPEAT('x', @@innodb_page_size DIV 3))"
+	// The driver's own Commit has no time limit, and a binary log waits until the disk has room.
+	_, err := conn.ExecContext(ctx, "BEGIN")
+	insert := "INSERT INTO " + table +
+		" (padding) VALUES (REPEAT('x', LEAST(@@innodb_page_size, 32768) DIV 3))"
 	for n := 0; n < largeWriteRows && err == nil; n++ {
-		_, err = tx.ExecContext(ctx, insert)
+		_, err = conn.ExecContext(ctx, insert)
 	}
-	return cmp.Or(err, tx.Commit())
+	_, commitErr := conn.ExecContext(ctx, "COMMIT")
+	return cmp.Or(err, commitErr)
 }
