@@ -173,6 +173,15 @@ ALTER TABLE `outbox_dead` ADD COLUMN error_class VARBINARY(32) NOT NULL DEFAULT 
 
 UPDATE `outbox_schema` SET version = 4 WHERE feature = 'outbox';
 
+-- The server reports a full disk and a full table with the same error. To tell them apart, the
+-- service fills this table and then empties it. Its rows mean nothing.
+CREATE TABLE IF NOT EXISTS `outbox_probe` (
+    id      BIGINT NOT NULL AUTO_INCREMENT PRIMARY KEY,
+    padding BLOB   NOT NULL
+) ENGINE = InnoDB ROW_FORMAT = DYNAMIC;
+
+UPDATE `outbox_schema` SET version = 5 WHERE feature = 'outbox';
+
 -- Creates the inbox. A consumer records each event here, in the transaction of its handler, so a
 -- second delivery of the event has no effect.
 
