@@ -11,10 +11,12 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
+	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -58,6 +60,39 @@ func TestFullDatabaseUsesNoAttempt(t *testing.T) {
 				w.Want("effects", []int{store.Applied(event), store.Applied(job)}, []int{1, 1})
 				w.Want("request", replica.Request("") < 300, true)
 				w.Status().Lacks(`disk is full`, `dead (letters|jobs):`, `parked or blocking`)
+			})
+		})
+	}
+}
+
+func TestFullDiskOfAnyStoreRaisesTheAlertUntilThereIsRoom(t *testing.T) {
+	for name, pick := range map[string]func(*simulate.World) *simulate.Store{
+		"the only store":   (*simulate.World).Single,
+		"the first store":  func(w *simulate.World) *simulate.Store { return w.Add("a", "b")[0] },
+		"the second store": func(w *simulate.World) *simulate.Store { return w.Add("a", "b")[1] },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate.Test(t, func(w *simulate.World) {
+				var hasRoom atomic.Bool
+				store, errFull := pick(w), fullDiskError(w)
+				w.Before = func(_ context.Context, _, label string) error {
+					if label == "job 1" && !hasRoom.Load() {
+						return errFull
+					}
+					return nil
+				}
+				replica := w.Start()
+				simulate.Pass(30 * time.Second)
+				w.Want("the alert at first", replica.Gauge(metric.DiskFull), 0)
+
+				job := store.Job(1)
+				simulate.Pass(2 * time.Minute)
+				w.Want("the alert on a full disk", replica.Gauge(metric.DiskFull), 1)
+
+				hasRoom.Store(true)
+				store.Await(job)
+				simulate.Pass(2 * time.Minute)
+				w.Want("the alert afterwards", replica.Gauge(metric.DiskFull), 0)
 			})
 		})
 	}

@@ -230,6 +230,20 @@ func TestWorkThatExceedsItsOwnLimitCausesFewLargeWrites(t *testing.T) {
 	})
 }
 
+func TestDiskThatFillsAfterWorkHasFailedWithRoomIsNoticed(t *testing.T) {
+	newTrial(t, func(t trial) {
+		if t.firstCharged(Failure{Cause: Storage}, func() {}) == 0 {
+			t.Fatal("no failure is charged on a disk with room")
+		}
+
+		t.change(func() { t.isFull = true })
+		time.Sleep(writeValidity)
+		if t.fail(Failure{Cause: Storage}, func() {}) {
+			t.Error("a failure on the full disk is charged")
+		}
+	})
+}
+
 func TestEachSignOfAFullDiskIsReported(t *testing.T) {
 	for name, meet := range map[string]func(trial){
 		"the work's code":  func(t trial) { t.fail(Failure{Cause: FullDisk}, func() {}) },

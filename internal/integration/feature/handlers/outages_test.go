@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/fault"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -21,6 +23,7 @@ func TestOutageIsToldFromOneBrokenConnection(t *testing.T) {
 		{"RepeatedCutsAreFree", repeatedCuts, "consumer set endpoint", servers},
 		{"RepeatedlyEndedSessionIsCharged", endsItsSession, everyKind, servers},
 		{"OutageThatHasEndedExcusesANetworkError", endedOutage, "job", servers},
+		{"FailureOfTheStoreExcusesANetworkError", besideAnOutage, "consumer job endpoint", servers},
 		{"AtomicallyMayLoseAFewConnections", lossInAtomically, "job", servers},
 		{"SeparateTransactionMayLoseItsConnection", lossInSeparately, "consumer", servers},
 	})
@@ -106,6 +109,15 @@ func endedOutage(w *world) {
 		w.want("without an outage", got, failed)
 		w.want("runs", runs, int64(1))
 	}
+}
+
+// besideAnOutage has a handler whose transaction survives, while another of the store's connections
+// is lost. Its error does not say which system has failed.
+func besideAnOutage(w *world) {
+	w.recovers(func(tx) error {
+		parts.Of(w.jobs).Judge.NoteFailure(fault.Connection)
+		return io.ErrUnexpectedEOF
+	})
 }
 
 // losesConnection is a handler whose connection breaks while it waits for an answer.
