@@ -28,6 +28,34 @@ var jobHoldTwins = jobTests{
 			w.wantNoReplay(dead)
 		}
 	},
+	"DelayedTwinTakesOverOnlyOnceItIsDue": func(w *jobWorld) {
+		for _, kind := range []string{"syncpending", "syncunfinished"} {
+			dead := w.kill(syncJob(kind, 1))
+			w.enqueue(syncJob(kind, 10), jobs.After(time.Hour))
+			w.enqueue(keyedJob(2))
+			w.wantRuns()
+			w.wantCancelled(dead, false)
+
+			jobstest.MakeDue(w.T, w.store)
+			w.wantRuns(10, 2)
+			w.wantCancelled(dead, true)
+		}
+	},
+	"ReplayOfAnEarlierTwinDoesNotCancelTheDeadJob": func(w *jobWorld) {
+		for _, kind := range []string{"syncpending", "syncunfinished"} {
+			earlier := w.enqueue(syncJob(kind, 10))
+			w.change(jobs.Operator.Cancel, earlier)
+			w.enqueue(keyedJob(2)) // it may undo the work of the earlier twin
+			w.wantRuns(2)
+			dead := w.kill(syncJob(kind, 1))
+
+			w.change(jobs.Operator.Replay, earlier)
+			w.wantRuns(10)
+			w.wantCancelled(dead, false)
+			w.change(jobs.Operator.Replay, dead)
+			w.wantRuns(1)
+		}
+	},
 	"TwinThatWaitedForTheLastAttemptTakesOver": func(w *jobWorld) {
 		dead, g := w.enqueue(syncJob("syncpending", 1)), w.gate()
 		w.start(w.store, jobs.Config{},
