@@ -37,6 +37,20 @@ func TestResolvedKeysContinueWithinSecondsAndTheOthersStayHeld(t *testing.T) {
 	})
 }
 
+func TestResolvedKeyOfOneOfSeveralStoresContinuesWithinSeconds(t *testing.T) {
+	withoutBroker(t, func(w *simulate.World, direct simulate.Change) {
+		store, r := w.Add("a", "b")[1], defaultReader(outbox.Permanent(errRates))
+		enqueueTwo(w, store)
+		w.Start(direct, toStore("b"), reading(r), slowRetries)
+		eventually.Equal(w, "blocked", func() int { return deadMessages(store) }, 1)
+		simulate.Pass(time.Minute)
+
+		w.Command(0, "inbox discard --all --store b"+write)
+		simulate.Pass(13 * time.Second)
+		w.Want("order", order(store, r.name, "a"), 2)
+	})
+}
+
 func TestReleasedMessageIsParkedWhenItsDeadLetterIsDeleted(t *testing.T) {
 	t.Parallel()
 	for _, deletion := range []string{"dead discard --all", "purge --dead 1s"} {

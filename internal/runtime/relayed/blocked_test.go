@@ -20,13 +20,14 @@ type operated struct {
 	resolved  map[uuid.UUID]bool
 	questions int
 	failures  int // of the next questions
+	failing   int // the number of one further question that fails
 }
 
 func (o *operated) FindResolved(_ context.Context, events []uuid.UUID) ([]uuid.UUID, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.questions++
-	if o.failures--; o.failures >= 0 {
+	if o.failures--; o.failures >= 0 || o.questions == o.failing {
 		return nil, errors.New("the database is down")
 	}
 	isBlocked := func(event uuid.UUID) bool { return !o.resolved[event] }
@@ -103,6 +104,25 @@ func TestResolvedMessageResumesAfterFailures(t *testing.T) {
 		w.failures = 2
 		w.block(1, in, true, time.Hour)
 		w.expectAfter(t, 30*time.Second, []int{1})
+	})
+}
+
+func TestFailureInTheMiddleOfARoundForgetsNoMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, in := newWatching(t), &operated{resolved: map[uuid.UUID]bool{}, failing: 2}
+		var want []int
+		for place := range 1200 { // three pages
+			w.block(place, in, false, time.Hour)
+			want = append(want, place)
+		}
+		w.expectAfter(t, 6*time.Second, nil)
+
+		in.mu.Lock()
+		for event := range in.resolved {
+			in.resolved[event] = true
+		}
+		in.mu.Unlock()
+		w.expectAfter(t, 6*time.Second, want)
 	})
 }
 

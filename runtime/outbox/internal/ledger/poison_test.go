@@ -61,6 +61,21 @@ func TestOnlyWhatAVanishedRelayMayHaveTriedIsChargedInAdvance(t *testing.T) {
 	})
 }
 
+// An event that was charged and then skipped would lose an attempt without having been tried.
+func TestAFullLaneTakesTheChargedEventsAndHasNoOthersCharged(t *testing.T) {
+	play(t, "", func(s *scene) {
+		s.laneLimit = 2
+		s.takeOver(9)
+		s.want("candidates", s.candidates(false, ofKey(1, 2, 3)...), "[1 2 3]")
+		s.Accept(s.plan(), eventstore.ReadResult{
+			Items: ofKey(1, 2, 3), Ends: []eventstore.ReadEnd{{Seq: 3, More: true}},
+		}, map[int64]bool{1: true, 2: true, 3: true})
+
+		s.want("in memory", s.inMemory(), "[1 2 3]")
+		s.want("later candidates", s.candidates(false, item(4, "a", "t"), item(5, "b", "t")), "[5]")
+	})
+}
+
 func TestChargingEndsOnceTheVanishedRelaysEventsAreRead(t *testing.T) {
 	for name, test := range map[string]struct {
 		end     eventstore.ReadEnd
