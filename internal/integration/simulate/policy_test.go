@@ -175,6 +175,21 @@ func TestStatusNamesTheCommandThatReleasesABlockedKey(t *testing.T) {
 	}
 }
 
+func TestStatusDoesNotAdviseGivingUpTheOrderOfAKeyThatWaitsForAPause(t *testing.T) {
+	withoutBroker(t, func(w *simulate.World, direct simulate.Change) {
+		store, r := w.Single(), blockingReader()
+		r.failWith(nil)
+		w.Command(0, "inbox pause capturer"+write)
+		w.Start(direct, reading(r))
+		simulate.Pass(10 * time.Second)
+		enqueueTwo(w, store)
+		simulate.Pass(time.Minute)
+
+		w.Want("calls", r.called(), 0)
+		w.Status().Has("inbox resume capturer").Lacks("keys that a consumer blocks", "events park")
+	})
+}
+
 func TestStatusFirstNamesTheReplayThatKeepsTheOrderOfAKey(t *testing.T) {
 	withoutBroker(t, func(w *simulate.World, direct simulate.Change) {
 		store, r := w.Single(), blockingReader()

@@ -39,3 +39,17 @@ func TestRefusalSaysThatItDescribesOneOfSeveralKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestCommandQuotesATopicThatAShellWouldSplitOrExpand(t *testing.T) {
+	for name, want := range map[string]string{
+		"shop.orders-v1": `dead replay --topic shop.orders-v1`,
+		"orders → books": `dead replay --topic 'orders → books'`,
+		"$orders":        `dead replay --topic '$orders'`,
+		"ann's orders":   `dead replay --topic 'ann'\''s orders'`,
+	} {
+		topic := Topic{Name: name, Dead: 1}
+		if got := topic.problems(true)[0].Command; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
