@@ -44,7 +44,7 @@ func TestAMigrationIsKnownByWhatItContains(t *testing.T) {
 	for _, format := range catalogue.MigrationFormats() {
 		for how, rewrite := range rewritten {
 			for _, name := range []string{
-				"db/00007_outboxgen_outbox_1.sql", "db/20261130120000_create_outbox.up.sql",
+				"db/00070_outboxgen_outbox_1.sql", "db/20261130120000_create_outbox.up.sql",
 			} {
 				for _, lost := range []bool{false, true} {
 					w, path, text := generated(t, format)
