@@ -61,7 +61,8 @@ func (s *server) connect(context.Context) (Probe, error) {
 		})
 		return err
 	}
-	return Probe{Read: read, WriteLarge: write, Close: func() { s.change(func() { s.open-- }) }}, nil
+	closeConn := func() { s.change(func() { s.open-- }) }
+	return Probe{Read: read, WriteLarge: write, Close: closeConn}, nil
 }
 
 // trial is a judge with its database and one piece of work.

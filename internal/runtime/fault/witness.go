@@ -33,9 +33,11 @@ const (
 type witness struct {
 	watchers atomic.Int64
 
-	turn        chan struct{} // has an element during a question, so that the failures of one moment share it
-	probe       *Probe        // nil without a connection
-	hasAnswered bool          // the connection has completed a read
+	// turn has an element during a question, so that the failures of one moment share the answer.
+	turn chan struct{}
+
+	probe       *Probe // nil without a connection
+	hasAnswered bool   // the connection has completed a read
 	isTicking   bool
 	read        moment // the start of the last read that showed no outage
 	written     moment // the start of the last large write that succeeded
