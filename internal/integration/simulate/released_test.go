@@ -51,6 +51,25 @@ func TestResolvedKeyOfOneOfSeveralStoresContinuesWithinSeconds(t *testing.T) {
 	})
 }
 
+func TestStatusReplaysAReleasedMessageBeforeItsDeadLetter(t *testing.T) {
+	withoutBroker(t, func(w *simulate.World, direct simulate.Change) {
+		store, r := w.Single(), defaultReader(outbox.Permanent(errRates))
+		enqueueTwo(w, store)
+		w.Start(direct, reading(r), slowRetries)
+		simulate.Pass(2 * time.Second)
+		w.Command(0, "events park --all"+write)
+		awaitOrder(w, store, 2)
+
+		r.failWith(nil)
+		w.Status().Has(`(?s)inbox replay --consumer capturer.*dead replay --topic`)
+		w.Command(0, "inbox replay --consumer capturer"+write)
+		awaitOrder(w, store, 21)
+		w.Command(0, "dead replay --all"+write)
+		eventually.Equal(w, "pending events", func() int { return pending(store) }, 0)
+		w.Want("dead letters", deadLetters(store), 0)
+	})
+}
+
 func TestReleasedMessageIsParkedWhenItsDeadLetterIsDeleted(t *testing.T) {
 	t.Parallel()
 	for _, deletion := range []string{"dead discard --all", "purge --dead 1s"} {

@@ -34,22 +34,29 @@ func (t Topic) problems(relayStarted bool) []Problem {
 		})
 	}
 
-	if t.Dead > 0 {
-		p := Problem{
-			Kind: DeadLetters, Reason: fmt.Sprint("dead letters: ", t.Dead), Error: t.deadError,
-			Command: "dead replay" + t.flag(), Page: t.page("dead"),
-		}
-		if t.deadClass == eventstore.ErrorTooLarge {
-			p.Reason += "; the first is too large, so raise the broker's limit or use dead edit " +
-				t.firstDead.String()
-		}
-		all = append(all, p)
+	if t.Dead > 0 && t.deadClass != eventstore.ErrorBlocked {
+		all = append(all, t.deadProblem())
 	}
 	if held := t.heldByDead; held.count > 0 {
 		all = append(all,
 			held.heldProblem(HeldByDeadLetter, "dead letter", "dead", t.flag(), t.page("dead")))
 	}
 	return all
+}
+
+func (t Topic) deadProblem() Problem {
+	p := Problem{
+		Kind: DeadLetters, Reason: fmt.Sprint("dead letters: ", t.Dead), Error: t.deadError,
+		Command: "dead replay" + t.flag(), Page: t.page("dead"),
+	}
+	switch t.deadClass {
+	case eventstore.ErrorTooLarge:
+		p.Reason += "; the first is too large, so raise the broker's limit or use dead edit " +
+			t.firstDead.String()
+	case eventstore.ErrorBlocked:
+		p.Reason += "; first replay the consumer's message, or the key is held again"
+	}
+	return p
 }
 
 func (t Topic) flag() string            { return " --topic " + shellWord(t.Name) }
@@ -118,8 +125,13 @@ func describeRefusal(class eventstore.ErrorClass) string {
 }
 
 // blockedProblems reports the keys that a consumer blocks without a broker. Their reasons name a
-// command that gives up a key's order, so they are listed after the consumers' own problems.
+// command that gives up a key's order, so they are listed after the consumers' own problems. So are
+// the dead letters of that command, whose replay must follow that of the consumer's messages.
 func (t Topic) blockedProblems() (all []Problem) {
+	if t.Dead > 0 && t.deadClass == eventstore.ErrorBlocked {
+		all = append(all, t.deadProblem())
+	}
+
 	add := func(kind Kind, b BlockedKeys, command string) {
 		reason := fmt.Sprintf("keys that a consumer blocks: %d; fix the handler, or give up the "+
 			"order of the first with events park %s", b.count, b.event)
