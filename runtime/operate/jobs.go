@@ -124,7 +124,8 @@ func (c jobCall) change(ctx context.Context) error {
 }
 
 const twinAdvice = "A unique job is not replayed while it has a twin that is unfinished, or done " +
-	"in the same period. If the job held its key, it has been cancelled, and the key continues. " +
+	"in the same period, or once a twin has taken over from it. " +
+	"If the job held its key, it has been cancelled, and the key continues. " +
 	"Otherwise, if the twin does the work, remove the dead job with jobs discard."
 
 // explainNoReplay says why a selection has no job to replay, if it has cancelled jobs.
