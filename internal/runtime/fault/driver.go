@@ -17,15 +17,20 @@ func CauseOf(err error, engine Engine) Cause {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return Timeout
 	}
+	// Drivers close the connection of a statement that is cancelled.
+	isCancelled := errors.Is(err, context.Canceled)
 	if found := Find(err, engine); found.Engine != "" {
-		return found.Cause()
+		cause := found.Cause()
+		if isOfConnection := cause == Connection || cause == Down; !isCancelled || !isOfConnection {
+			return cause
+		}
 	}
 
 	_, isOfNetwork := errors.AsType[*net.OpError](err)
 	_, isOfResolver := errors.AsType[*net.DNSError](err)
 	isBadConn := errors.Is(err, driver.ErrBadConn) || errors.Is(err, sql.ErrConnDone)
 	switch {
-	case errors.Is(err, context.Canceled):
+	case isCancelled:
 		return Own
 	case isBadConn && engine != SQLite:
 		return Connection

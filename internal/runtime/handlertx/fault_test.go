@@ -54,6 +54,7 @@ func TestOnlyTheDriversErrorsAreTheServersFault(t *testing.T) {
 		"any unknown host":       {new(net.DNSError), fault.Unclear},
 		"any cut answer":         {io.ErrUnexpectedEOF, fault.Unclear},
 		"the store's cut answer": {MarkLost(io.ErrUnexpectedEOF), fault.Connection},
+		"a cancelled statement":  {errors.Join(pgconn.ErrConnClosed, context.Canceled), fault.Own},
 		"a cancelled call":       {errors.Join(refused, context.Canceled), fault.Own},
 
 		"a second address": {errors.Join(login(refused), login(pg("53300", ""))), fault.Resources},
