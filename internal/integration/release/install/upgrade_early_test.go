@@ -110,6 +110,11 @@ func TestServersUpgradeOpensTheDataOfTheFirstRelease(t *testing.T) {
 				// The release stored the event's place in the outbox, but did not report it.
 				released.Published[0].OutboxSeq = 1
 			}
+			for _, events := range [][]eventstore.EventStatus{released.Pending, released.Dead} {
+				for n, e := range events { // the release stored no class, so the text gives it
+					events[n].ErrorClass = eventstore.ReadErrorClass("", e.Error)
+				}
+			}
 			equal(t, "contents", d.contents(), released)
 			d.drainInbox(released)
 			d.drainOutbox(released)
