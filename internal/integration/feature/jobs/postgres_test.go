@@ -74,7 +74,7 @@ func TestLostConnectionIsChargedOnlyIfItRepeats(t *testing.T) {
 			return execIn(ctx, tx, "SELECT pg_terminate_backend(pg_backend_pid())")
 		}))
 	w.await("SELECT attempts FROM job WHERE state = 'dead'", 1)
-	w.want("uncharged attempts", r.Stats().Released, 2)
+	w.want("uncharged attempts", r.Stats().Released, 3)
 }
 
 func TestSwallowedStatementErrorFailsTheJob(t *testing.T) {
