@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
+	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -48,13 +49,13 @@ func TestHistoryMatchesOnlyPublicArguments(t *testing.T) {
 	})
 }
 
-func TestStatusDoesNotAdviseReplayingAnEventThatIsTooLarge(t *testing.T) {
+func TestStatusSaysWhatMustPrecedeTheReplayOfAnEventThatIsTooLarge(t *testing.T) {
 	eachEngine(t, "payments", func(w *world) {
 		id := w.enqueue(sample.Placed, "-1")
 		w.drain(func(context.Context, *outbox.Message) error {
-			return outbox.Permanent(errors.New("maximum payload exceeded"))
+			return outbox.Permanent(broker.TooLarge(errors.New("maximum payload exceeded")))
 		})
-		w.printStatus().has("maximum payload", "dead show "+id.String()).lacks("dead replay")
+		w.printStatus().has("maximum payload", "dead edit "+id.String(), "dead replay")
 		w.get("?all=1").section("problems").has("maximum payload")
 	})
 }
