@@ -100,10 +100,15 @@ func (p *population) restore() {
 	for _, table := range p.tables {
 		execute("DELETE FROM " + p.prefix + table)
 	}
-	for _, statement := range slices.Concat(p.inserts(), p.holds()) {
+	for _, statement := range p.inserts() {
 		execute(statement)
 	}
 	p.must(tx.Commit())
+
+	for _, statement := range p.holds() { // PostgreSQL gives a job its seq at the commit
+		_, err := p.db.ExecContext(p.Context(), statement)
+		p.must(err)
+	}
 	p.stored = p.snapshot()
 }
 
