@@ -43,8 +43,8 @@ type witness struct {
 	written     moment // the start of the last large write that succeeded
 }
 
-// WatchStored prepares for an attempt at work with a number of strikes. Call stop after the attempt
-// has been charged.
+// WatchStored keeps the Judge's connection open during an attempt, if the work has strikes. Call
+// stop after the attempt has been charged.
 //
 // A pool replaces broken connections without an error, so a proxy that keeps cutting all of them
 // would look like work that keeps breaking its own. While work with strikes runs, the Judge

@@ -18,7 +18,7 @@ import (
 // validates schemas can find every record invalid.
 var tooLarge = []error{kerr.MessageTooLarge, kerr.RecordListTooLarge}
 
-// permanent are the other refusals that no retry mends.
+// permanent lists the other refusals that every retry would meet again.
 var permanent = []error{kerr.InvalidRecord, kerr.InvalidTopicException}
 
 // unavailable are errors of brokers that would meet any message, beside those that Kafka declares

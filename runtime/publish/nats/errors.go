@@ -33,7 +33,7 @@ var unreachable = []error{
 	context.DeadlineExceeded, // of the client's own, if ctx has none
 }
 
-// permanent are those that no retry mends, apart from a message's size.
+// permanent lists the errors that every retry would meet again, apart from a message's size.
 var permanent = []error{nats.ErrBadSubject, nats.ErrBadHeaderMsg, jetstream.ErrInvalidSubject}
 
 const codeMessageTooLarge jetstream.ErrorCode = 10054
