@@ -31,6 +31,7 @@ type HandlersView struct {
 	Imported          []string // versioned names of events that only other services have
 	Tx                dialect.GoType
 	HasHandlers       bool // the catalogue has a consumer, a job or an endpoint
+	RetainsEvents     bool // the catalogue has a relay.retention
 	taken             takenNames
 }
 
@@ -60,6 +61,7 @@ func NewHandlersView(c *catalogue.Catalogue, others [][]byte) HandlersView {
 	v := HandlersView{Package: c.Go.Package, Imported: importedTypes(c), taken: takenNames{}}
 	v.Tx = dialect.Of(c.Database.Engine).Driver(c.Database.Driver).Tx
 	v.HasHandlers = len(c.Consumers)+len(c.Jobs)+len(c.Endpoints) > 0
+	v.RetainsEvents = c.Relay.Retention > 0
 	for _, source := range others {
 		for _, name := range beside.Declared(source) {
 			v.taken[name] = true

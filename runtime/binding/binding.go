@@ -26,6 +26,8 @@ type Set struct {
 	Endpoints *Endpoints // nil if no endpoint has a route
 	// Elsewhere lists the fields of the generated Handlers that another program runs.
 	Elsewhere []string
+	// RetainsEvents is set if the catalogue has a relay.retention.
+	RetainsEvents bool
 }
 
 // Entry identifies a consumer, a queue or an endpoint in a Set.

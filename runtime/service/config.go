@@ -133,6 +133,7 @@ func (c Config) Topology() transport.Topology {
 	t := transport.Topology{
 		Service: c.Handlers.Service, CodecTopics: c.codecTopics(), Codec: c.Codec,
 		Types: c.Handlers.Types, Logger: cmp.Or(c.Subscriber.Logger, c.Logger, c.Relay.Logger),
+		RetainsEvents: c.Handlers.RetainsEvents,
 	}
 	for _, e := range c.Handlers.Types {
 		if e.External || slices.Contains(c.Handlers.Imported, e.String()) {

@@ -30,6 +30,9 @@ type Topology struct {
 	// program's, or nil.
 	CodecTopics []string
 	Codec       Codec
+	// RetainsEvents is set if the catalogue has a relay.retention, so that the relay can publish
+	// again what the broker has lost.
+	RetainsEvents bool
 	// ReadOnly is set by a check that needs a publisher only for its limits. Transport.Publisher
 	// must then change nothing, and start no maintenance.
 	ReadOnly bool

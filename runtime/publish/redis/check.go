@@ -23,6 +23,7 @@ func (t *Transport) Check(
 	if err := t.env.Err(); err != nil {
 		return nil, err
 	}
+	topology.ReadOnly = true
 	var r report.Report
 	isChecked := map[string]bool{}
 	// The service's own topics come first, because their servers have a further check.
@@ -35,7 +36,7 @@ func (t *Transport) Check(
 			continue
 		}
 		isChecked[settings["name"]] = true
-		replicas, err := t.server.requiredReplicas(ctx, topic, t.config, false)
+		replicas, err := t.server.requiredReplicas(ctx, topic, t.config, topology)
 		if err != nil {
 			return nil, setupError(err)
 		}
@@ -43,7 +44,8 @@ func (t *Transport) Check(
 		about := r.About("", "")
 		t.checkServer(about, settings, replicas)
 		if topology.Publishes(topic) {
-			t.checkReplicas(about, topic, settings, replicas)
+			remedy := replicasRemedy(topic, t.config, topology.RetainsEvents)
+			t.checkReplicas(about, settings, replicas, remedy)
 		}
 	}
 
@@ -65,7 +67,7 @@ func (s *server) settings(ctx context.Context, stream string) (map[string]string
 		}
 		info := primary.Info(ctx)
 		config := redis.NewMapStringStringCmd(ctx, "config", "get", "appendonly", "appendfsync",
-			"no-appendfsync-on-rewrite", "maxmemory-policy", "proto-max-bulk-len")
+			"no-appendfsync-on-rewrite", "maxmemory", "maxmemory-policy", "proto-max-bulk-len")
 		for _, err := range []error{info.Err(), primary.Process(ctx, config)} {
 			if err != nil && !isRefusal(err) {
 				return nil, err
@@ -81,14 +83,18 @@ func (s *server) settings(ctx context.Context, stream string) (map[string]string
 			name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
 			settings[name] = value
 		}
+		if settings["connected_slaves"] != "" {
+			settings["online_replicas"] = strconv.Itoa(countOnline(info.Val()))
+		}
 		return settings, nil
 	})
 }
 
-// evictionRisk describes a policy that deletes streams, in the form "message: fix".
+// evictionRisk describes a policy that deletes streams, in the form "message: fix". A server
+// without a memory limit evicts nothing.
 func evictionRisk(settings map[string]string) []string {
 	policy := cmp.Or(settings["maxmemory-policy"], settings["maxmemory_policy"])
-	if !strings.HasPrefix(policy, "allkeys-") {
+	if !strings.HasPrefix(policy, "allkeys-") || settings["maxmemory"] == "0" {
 		return nil
 	}
 	return []string{settings["name"] + " has maxmemory-policy " + policy + ", so it deletes " +
@@ -145,19 +151,19 @@ func (t *Transport) checkServer(about report.Subject, settings map[string]string
 }
 
 func (t *Transport) checkReplicas(
-	about report.Subject, topic string, settings map[string]string, required int,
+	about report.Subject, settings map[string]string, required int, remedy string,
 ) {
 	name := settings["name"]
-	switch connected, err := strconv.Atoi(settings["connected_slaves"]); {
+	switch connected, err := strconv.Atoi(settings["online_replicas"]); {
 	case err == nil && connected < required:
 		about.Problem(fmt.Sprintf("%s has %d of the %d replicas that must confirm each event",
-			name, connected, required), replicasRemedy(topic, t.config))
+			name, connected, required), remedy)
 	case t.config.AcceptLoss:
 	case err != nil:
 		about.Warning("the replicas of "+name+" were not checked", "allow INFO")
-	case t.config.Replicas > 0 && connected > required:
-		about.Problem(fmt.Sprintf("%s has replicas, but events wait for %d of the %d, so any "+
-			"failover can lose events", name, required, connected),
+	case t.config.Replicas > 0 && majorityOf(connected) > required:
+		about.Problem(fmt.Sprintf("%s has replicas, but events wait for %d of the %d, which is "+
+			"no majority of the servers, so a failover can lose events", name, required, connected),
 			broker.OrAccept("remove "+replicasVariable, acceptVariable))
 	}
 }
@@ -205,7 +211,7 @@ func (t *Transport) checkStream(
 	}
 	r.CompareRetention(topology, topic, retention)
 
-	replicas, err := t.server.requiredReplicas(ctx, topic, t.config, false)
+	replicas, err := t.server.requiredReplicas(ctx, topic, t.config, topology)
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,8 @@
 //	{STREAM}:GROUP:loss   the latest loss that the consumer has found, for a day
 //	{STREAM}:GROUP:known  shows that the group has existed, so that its absence is a loss
 //	{STREAM}::retention   the retention with which a relay trims the stream
-//	{STREAM}::replicas    the most replicas that the server has had
+//	{STREAM}::replicas    the number of replicas that the server is known to have
+//	{STREAM}::shortage    while some of them are away, how few are online and since when
 //
 // # Order
 //

@@ -15,6 +15,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
 	"github.com/outboxgen/outboxgen/internal/runtime/broker/codecs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
 const (
@@ -29,6 +30,7 @@ const (
 type publisher struct {
 	server        *server
 	config        TransportConfig
+	topology      transport.Topology
 	encoder       codecs.Encoder
 	isClosed      atomic.Bool
 	replicas      sync.Map // by topic, the last replicaCount

@@ -1,12 +1,14 @@
 package outboxredis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
+	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
 // Retention implements transport.Transport. It returns the retention that the stream's producer has
@@ -57,11 +59,12 @@ func (t *Transport) recordRetention(ctx context.Context, stream string, options 
 	_, _ = t.server.call(ctx, func(c *client) (any, error) { return c.Do(ctx, set...).Result() })
 }
 
-// keepTrimming trims a stream until ctx ends, and calls reportTried after each attempt. It logs
-// only refusals, as the relay reports outages.
-func (t *Transport) keepTrimming(
-	ctx context.Context, stream string, log *slog.Logger, reportTried func(),
+// maintain trims a stream until ctx ends, and calls reportTried after each attempt. It logs only
+// refusals, as the relay reports outages.
+func (t *Transport) maintain(
+	ctx context.Context, stream string, topology transport.Topology, reportTried func(),
 ) {
+	log := cmp.Or(topology.Logger, slog.Default())
 	interval := min(max(t.config.Retention/10, 100*time.Millisecond), time.Minute)
 	for isLogged := false; ; {
 		t.recordRetention(ctx, stream)
@@ -71,6 +74,9 @@ func (t *Transport) keepTrimming(
 			log.Warn("outboxredis: the stream cannot be trimmed", "topic", stream, "error", err)
 		}
 		isLogged = isRefusal(err)
+
+		// Replicas also leave and return while a topic has no events.
+		_, _ = t.server.requiredReplicas(ctx, stream, t.config, topology)
 
 		reportTried()
 		if !waits.Sleep(ctx, interval) {

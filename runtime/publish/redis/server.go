@@ -161,6 +161,9 @@ func (s *server) options(a *address) *redis.UniversalOptions {
 			current := s.address()
 			return current.Username, current.Password
 		},
+		// The dialer does the TLS, but go-redis selects the port of a Cluster's node by this field.
+		TLSConfig: a.TLSConfig,
+
 		Dialer: s.dial, Protocol: 2, ReadTimeout: requestTimeout, ContextTimeoutEnabled: true,
 		MaxRetries: -1, DialerRetries: 1, // the relay and the subscribers retry
 		PoolSize: 1000, // at most, because each stream's reader blocks one connection

@@ -18,8 +18,9 @@ import (
 // TransportConfig configures a Transport. A zero field selects its default.
 type TransportConfig struct {
 	// Replicas is the number of the server's replicas that must have an event before it counts as
-	// published. By default it is the most that the server has had, so events wait in the outbox
-	// while a replica is down. With fewer than all, any failover can lose events.
+	// published. By default it is enough for a majority of the servers, which include the primary.
+	// A replica that has been away for a minute no longer counts, unless it is the last one and the
+	// catalogue has no relay.retention.
 	Replicas int
 	// AcceptLoss accepts that the server can lose events. No topic is then held, and events wait
 	// for no replica unless Replicas is set. Check still reports eviction, and a loss that has
@@ -104,7 +105,7 @@ func (t *Transport) Ensure(ctx context.Context, topology transport.Topology) err
 		case s.group == "":
 			t.recordRetention(ctx, s.stream, "nx") // until a relay records its own
 			// The relay repeats this, but a replica may be down by then.
-			_, _ = t.server.requiredReplicas(ctx, s.stream, t.config, true)
+			_, _ = t.server.requiredReplicas(ctx, s.stream, t.config, topology)
 		}
 	}
 	return nil
@@ -124,7 +125,7 @@ func (t *Transport) Publisher(
 		return nil, err
 	}
 	encoder := codecs.Encoder{Codec: topology.Codec}
-	p := &publisher{server: t.server, config: t.config, encoder: encoder}
+	p := &publisher{server: t.server, config: t.config, topology: topology, encoder: encoder}
 	t.opened.Add(func() { p.isClosed.Store(true) })
 	if topology.ReadOnly {
 		return p, nil
@@ -133,10 +134,9 @@ func (t *Transport) Publisher(
 	// A relay that runs only once may close the transport at once, so wait for the first trims.
 	trimming, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	t.opened.Add(cancel)
-	log := cmp.Or(topology.Logger, slog.Default())
 	tried := make(chan struct{}, len(topology.Topics))
 	for _, topic := range topology.Topics {
-		go t.keepTrimming(trimming, topic, log, sync.OnceFunc(func() { tried <- struct{}{} }))
+		go t.maintain(trimming, topic, topology, sync.OnceFunc(func() { tried <- struct{}{} }))
 	}
 	for range topology.Topics {
 		select {

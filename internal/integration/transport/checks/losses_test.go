@@ -52,7 +52,7 @@ type lossyBroker struct {
 }
 
 func lossyRedis(t *testing.T, name, safe, lossy string) lossyBroker {
-	server := redisenv.New(t, redisenv.Default())
+	server := redisenv.New(t, redisenv.Default(), "maxmemory 1gb")
 	admin := redis.NewClient(
 		&redis.Options{Addr: server.Address(), ReadTimeout: eventually.Patience})
 	t.Cleanup(func() { _ = admin.Close() })

@@ -176,6 +176,26 @@ func TestServersPrimarysCertificateMayListOnlyItsAnnouncedAddress(t *testing.T) 
 	w.publish("a")
 }
 
+func TestServersClusterWithAPlainPortIsReachedOverTLS(t *testing.T) {
+	files := certs.New(t)
+	files.Setenv(t, "OUTBOXGEN_REDIS_TLS")
+	settings, address := tlsSettings(t, files)
+	bus, err := process.FreePort()
+	check(t, err)
+	admin := connect(t, redisenv.New(t, redisenv.Default(), append(settings,
+		"cluster-enabled yes", fmt.Sprint("cluster-port ", bus), "tls-cluster yes",
+		"tls-ca-cert-file "+files.CA, "cluster-announce-ip 127.0.0.1")...))
+	check(t, admin.ClusterAddSlotsRange(t.Context(), 0, 16383).Err())
+	eventually.True(t, "the Cluster has formed", func() bool {
+		return strings.Contains(admin.ClusterInfo(t.Context()).Val(), "cluster_state:ok")
+	})
+
+	t.Setenv("REDIS_URL", "rediss://"+address)
+	w := &world{T: t}
+	w.useTransport(fromEnv(t))
+	w.publish("a")
+}
+
 // tlsSettings returns the settings that give a server a further address, which uses TLS.
 func tlsSettings(t *testing.T, files certs.Files) (settings []string, address string) {
 	port, err := process.FreePort()

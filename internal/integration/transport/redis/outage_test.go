@@ -5,6 +5,7 @@ package redis_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -159,7 +160,7 @@ func TestServersSilentReplicaIsAnOutageWithoutFurtherCopies(t *testing.T) {
 	})
 }
 
-func TestServersEventsWaitForEveryReplicaThatTheServerHasHad(t *testing.T) {
+func TestServersLastReplicaIsForgottenOnlyIfEventsAreRetained(t *testing.T) {
 	inWorld(t, func(w *world) {
 		standby, key := open(w.T, w.build), "{"+topic+"}::replicas"
 		standby.follow(w.server)
@@ -181,8 +182,46 @@ func TestServersEventsWaitForEveryReplicaThatTheServerHasHad(t *testing.T) {
 		w.wantOutage("delete the key " + key)
 		wantText(w.T, w.findings(), "problem the server has 0 of the 1 replicas")
 
-		w.do("del", key)
+		w.backdateShortage(0)
+		w.use(w.server.URL(), outboxredis.TransportConfig{})
+		w.wantOutage("delete the key " + key)
+
+		retained := topology(nil)
+		retained.RetainsEvents = true
+		var err error
+		w.publisher, err = w.transport.Publisher(w.Context(), retained)
+		check(w.T, err)
+		w.backdateShortage(0)
 		w.publishEventually("c")
+	})
+}
+
+// backdateShortage records that only some replicas have been online for a long time.
+func (w *world) backdateShortage(online int) {
+	w.do("set", "{"+topic+"}::shortage", fmt.Sprint(online, 1))
+}
+
+// Relays of release 0.9 also record too many replicas, if one has reconnected.
+func TestServersEventsContinueWithFewerReplicas(t *testing.T) {
+	inWorld(t, func(w *world) {
+		key := "{" + topic + "}::replicas"
+		open(w.T, w.build).follow(w.server)
+		eventually.True(w.T, "the replica is online", func() bool {
+			return strings.Contains(w.admin.Info(w.Context()).Val(), "state=online")
+		})
+
+		w.do("set", key, 2) // two of three servers are a majority
+		w.use(w.server.URL(), outboxredis.TransportConfig{})
+		w.publishEventually("a")
+
+		w.do("set", key, 4)
+		w.do("del", "{"+topic+"}::shortage")
+		w.use(w.server.URL(), outboxredis.TransportConfig{})
+		w.wantOutage("too few replicas")
+
+		w.backdateShortage(1)
+		w.publishEventually("b")
+		wantNoText(w.T, w.findings(), "problem")
 	})
 }
 

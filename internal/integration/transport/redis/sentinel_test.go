@@ -41,14 +41,14 @@ func TestServersFailoversLoseNothing(t *testing.T) {
 			func() bool { return has("slaves=2") })
 
 		url := sentinel.URL() + "?master_name=events"
-		w.use(url, outboxredis.TransportConfig{Replicas: 1})
-		wantText(w.T, w.findings(), "problem the server has replicas", "1 of the 2")
 		eventually.True(w.T, "both replicas are online", func() bool {
 			return strings.Count(w.admin.Info(ctx, "replication").Val(), "state=online") == 2
 		})
-		w.use(url, outboxredis.TransportConfig{})
-		if findings := w.findings(); findings != "" {
-			w.Errorf("by default, got %s", findings)
+
+		// Only waiting for all replicas makes a planned failover safe without the relay's help.
+		for _, replicas := range []int{0, 1, 2} {
+			w.use(url, outboxredis.TransportConfig{Replicas: replicas})
+			eventually.Equal(w.T, "the findings", w.findings, "")
 		}
 
 		var confirmed atomic.Int64

@@ -5,6 +5,7 @@ package redis_test
 import (
 	"testing"
 
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxredis "github.com/outboxgen/outboxgen/runtime/publish/redis"
 )
 
@@ -20,7 +21,17 @@ func TestServersVerifyNamesSettingsThatLoseEvents(t *testing.T) {
 			w.do("config", "set", name, value)
 			wantText(w.T, w.findings(), "problem the server has "+name+" "+value)
 		}
-	})
+	}, "maxmemory 1gb")
+}
+
+func TestServersEvictionPolicyWithoutAMemoryLimitIsSafe(t *testing.T) {
+	inWorld(t, func(w *world) {
+		risks, err := w.publisher.(outbox.DurabilityChecker).CheckDurability(w.Context(), topic)
+		check(w.T, err)
+		if findings := w.findings(); findings != "" || len(risks) > 0 {
+			w.Errorf("got the findings %q and the risks %q, want none", findings, risks)
+		}
+	}, "maxmemory-policy allkeys-lru")
 }
 
 func TestServersVerifyNeedsOnlyInfoOrConfig(t *testing.T) {
@@ -29,7 +40,8 @@ func TestServersVerifyNeedsOnlyInfoOrConfig(t *testing.T) {
 			inWorld(t, func(w *world) {
 				wantText(w.T, w.findings(), "problem the server has appendonly no",
 					"problem the server has maxmemory-policy allkeys-lfu")
-			}, "appendonly no", "maxmemory-policy allkeys-lfu", "rename-command "+command+` ""`)
+			}, "appendonly no", "maxmemory 1gb", "maxmemory-policy allkeys-lfu",
+				"rename-command "+command+` ""`)
 		})
 	}
 }
@@ -62,7 +74,7 @@ func TestServersAcceptedLossDoesNotCoverEviction(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.use(w.server.URL(), outboxredis.TransportConfig{AcceptLoss: true})
 		wantText(w.T, w.findings(), "problem the server has maxmemory-policy allkeys-lru")
-	}, "maxmemory-policy allkeys-lru")
+	}, "maxmemory 1gb", "maxmemory-policy allkeys-lru")
 }
 
 func TestServersWaitIsNeededOnlyForReplicas(t *testing.T) {
