@@ -21,6 +21,7 @@ type Handlers struct {
 // Bind connects the handlers to store, for service.Config.Handlers.
 func (h Handlers) Bind(store *Store) binding.Set {
 	s := binding.Set{Service: Service, Types: PayloadTypes()}
+	s.RetainsEvents = true
 	s.AddConsumer("inventory", "Inventory", h.Inventory != nil, NewInventory(store, h.Inventory))
 	s.Elsewhere = h.Elsewhere
 	return s

@@ -27,6 +27,7 @@ type Handlers struct {
 // Bind connects the handlers to store, for service.Config.Handlers.
 func (h Handlers) Bind(store *Store) binding.Set {
 	s := binding.Set{Service: Service, Types: PayloadTypes()}
+	s.RetainsEvents = true
 	s.Imported = []string{
 		"pallet.scanned@1",
 		"stock.counted@1",
