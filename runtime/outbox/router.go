@@ -32,7 +32,10 @@ type router struct {
 
 // Publish implements Publisher.
 func (r router) Publish(ctx context.Context, m *Message) error {
-	p := r.of(m.Topic)
+	p, err := r.of(m.Topic)
+	if err != nil {
+		return err
+	}
 	if p == nil {
 		return Permanent(unrouted(m.Topic))
 	}
@@ -45,39 +48,58 @@ func unrouted(topic string) error {
 
 // MaxPayload implements SizeLimiter, if the topic's publisher does.
 func (r router) MaxPayload(ctx context.Context, topic string) (int, error) {
-	if l, ok := r.of(topic).(SizeLimiter); ok {
+	p, err := r.of(topic)
+	if l, ok := p.(SizeLimiter); ok {
 		return l.MaxPayload(ctx, topic)
 	}
-	return 0, nil
+	return 0, err
 }
 
 // CheckDurability implements DurabilityChecker, if the topic's publisher does.
 func (r router) CheckDurability(ctx context.Context, topic string) ([]string, error) {
-	if c, ok := r.of(topic).(DurabilityChecker); ok {
+	p, err := r.of(topic)
+	if c, ok := p.(DurabilityChecker); ok {
 		return c.CheckDurability(ctx, topic)
 	}
-	return nil, nil
+	return nil, err
 }
 
-func (r router) of(topic string) Publisher {
-	if p := r.byTopic[topic]; p != nil {
-		return p
+// latePublisher stands for the publisher of a transport that a service is still starting.
+type latePublisher interface {
+	// Arrived returns the transport's publisher, or else an error that wraps ErrUnreachable.
+	Arrived() (Publisher, error)
+}
+
+// of returns a topic's publisher, or nil if it has none. An error means that the publisher has not
+// arrived yet, so nobody knows which optional interfaces it has.
+func (r router) of(topic string) (Publisher, error) {
+	p := r.byTopic[topic]
+	if p == nil {
+		p = r.others
 	}
-	return r.others
+	if late, ok := p.(latePublisher); ok {
+		return late.Arrived()
+	}
+	return p, nil
 }
 
 type batchRouter struct{ router }
 
 // PublishBatch implements BatchPublisher. A batch is of one topic.
 func (r batchRouter) PublishBatch(ctx context.Context, batch []*Message) []error {
-	return r.of(batch[0].Topic).(BatchPublisher).PublishBatch(ctx, batch)
+	p, _ := r.of(batch[0].Topic) // a late publisher is no BatchPublisher, so this router has none
+	return p.(BatchPublisher).PublishBatch(ctx, batch)
 }
 
 // mayInsist reports whether the publisher of an event's topic may deliver the event to a consumer
 // whose policy overrides the relay's limit on attempts.
 func mayInsist(p Publisher, i *eventstore.Item) bool {
-	if r, ok := p.(interface{ of(string) Publisher }); ok {
-		return mayInsist(r.of(eventOf(i).Topic), i)
+	type routing interface {
+		of(topic string) (Publisher, error)
+	}
+	if r, ok := p.(routing); ok {
+		routed, err := r.of(eventOf(i).Topic)
+		return err != nil || mayInsist(routed, i)
 	}
 	return relayed.MayInsist(p, i.Type)
 }

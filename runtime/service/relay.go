@@ -18,19 +18,50 @@ func (s *Service) relayRole() (role, error) {
 	return s.relay, nil
 }
 
+// relay opens each link's publisher, and runs the relay as soon as it has one. The role has started
+// once it has them all.
 func (s *Service) relay(ctx context.Context, started func()) error {
-	if err := s.waitForBroker(); err != nil {
-		return unlessStopped(ctx, err)
+	started = afterCalls(len(s.links)+1, started)
+	publishers := newPublishers(s.links)
+
+	tasks := []func(context.Context) error{func(ctx context.Context) error {
+		if !publishers.await(ctx) {
+			return nil
+		}
+		return s.runRelay(ctx, publishers.join(s.config.Transport), started)
+	}}
+	for i, l := range s.links {
+		tasks = append(tasks, func(ctx context.Context) error {
+			publisher, err := s.openPublisher(ctx, l)
+			if err != nil {
+				return unlessStopped(ctx, err)
+			}
+			publishers.set(i, publisher)
+			started()
+			<-ctx.Done()
+			return nil
+		})
 	}
-	c := s.config
-	var publisher outbox.Publisher
-	err := s.connect(ctx, func(ctx context.Context) (err error) {
-		publisher, err = c.Transport.Publisher(ctx, s.topology)
-		return err
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	return runTogether(ctx, stop, tasks)
+}
+
+func (s *Service) openPublisher(ctx context.Context, l *link) (p outbox.Publisher, err error) {
+	if err := l.awaitTopology(ctx); err != nil {
+		return nil, err
+	}
+	err = s.keepTrying(ctx, l, func() error {
+		return s.connect(ctx, l, func(ctx context.Context) (err error) {
+			p, err = l.transport.Publisher(ctx, l.topology)
+			return err
+		})
 	})
-	if err != nil {
-		return unlessStopped(ctx, err)
-	}
+	return p, err
+}
+
+func (s *Service) runRelay(ctx context.Context, publisher outbox.Publisher, started func()) error {
+	c := s.config
 	if c.Relay.PauseMaintenance {
 		s.log().WarnContext(ctx, "maintenance is paused, so this relay deletes no expired rows")
 	}

@@ -43,7 +43,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/delivery"
 	"github.com/outboxgen/outboxgen/internal/runtime/multistore"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
-	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/transport"
@@ -53,31 +52,30 @@ import (
 type Service struct {
 	config   Config
 	topology transport.Topology
+	links    []*link         // one for each transport
 	stores   *multistore.Set // nil unless Config.Stores is set
 	roles    []role          // for config.Roles
 	ran      atomic.Bool
 	mounted  context.Context  // ends once the caller serves the endpoints
 	mount    func()           // ends mounted
 	serving  chan struct{}    // closed once routes is set
-	recheck  chan struct{}    // see recheckBroker
 	progress metrics.Observer // nil except in RunOnce
 
 	// Run sets these.
-	rejections    rejections
-	started       atomic.Int64 // the roles that can take work
-	subscribers   sync.Map     // from a consumer's name to the subscriber that last joined
-	routes        http.Handler
-	exporter      metrics.Observer // Config.Metrics and Config.Telemetry; nil for none
-	reporter      *survey.Reporter // nil if the store keeps no reports
-	attempts      delivery.Running
-	monitored     survey.Monitored // without Config.Stores
-	observer      metrics.Observer // both
-	ofStores      metrics.Observer // those and the roles' own, for Config.Stores
-	relaying      atomic.Bool      // the relay has started
-	connected     sync.Map         // from a consumer's name to whether its broker answers
-	maintaining   sync.Map         // the databases in which a store is being maintained
-	waitForBroker func() error     // calls Transport.Ensure once for all roles
-	background    sync.WaitGroup   // work that ends with Run's context
+	rejections  rejections
+	started     atomic.Int64 // the roles that can take work
+	subscribers sync.Map     // from a consumer's name to the subscriber that last joined
+	routes      http.Handler
+	exporter    metrics.Observer // Config.Metrics and Config.Telemetry; nil for none
+	reporter    *survey.Reporter // nil if the store keeps no reports
+	attempts    delivery.Running
+	monitored   survey.Monitored // without Config.Stores
+	observer    metrics.Observer // both
+	ofStores    metrics.Observer // those and the roles' own, for Config.Stores
+	relaying    atomic.Bool      // the relay has started
+	connected   sync.Map         // from a consumer's name to whether its broker answers
+	maintaining sync.Map         // the databases in which a store is being maintained
+	background  sync.WaitGroup   // work that ends with Run's context
 }
 
 // role runs until ctx ends. It calls started once it can take work.
@@ -111,10 +109,7 @@ func New(c Config) (*Service, error) {
 	if err := c.Handlers.Check(); err != nil {
 		return nil, err
 	}
-	s := &Service{
-		config: c.withDefaults(), topology: c.Topology(),
-		serving: make(chan struct{}), recheck: make(chan struct{}, 1),
-	}
+	s := &Service{config: c.withDefaults(), topology: c.Topology(), serving: make(chan struct{})}
 	s.mounted, s.mount = context.WithCancel(context.Background())
 	if c.Stores != nil {
 		if err := s.useStores(); err != nil {
@@ -125,6 +120,7 @@ func New(c Config) (*Service, error) {
 		if err := c.Transport.CheckCodecs(s.topology); err != nil {
 			return nil, fmt.Errorf("service: %w", err)
 		}
+		s.links = linksOf(c.Transport, s.topology)
 	}
 	for _, name := range s.config.Roles {
 		if roles[name] == nil {
@@ -145,7 +141,8 @@ func New(c Config) (*Service, error) {
 
 // Run waits for the migrations and runs the roles until ctx ends. It then finishes the running work
 // and returns nil. It waits out failures to reach the broker or the database. If a role fails for
-// another reason, Run stops the others and returns the error. It can be called only once.
+// another reason, Run stops the others and returns the error. Only a transport of a router fails by
+// itself; see transport.NewRouter. Run can be called only once.
 func (s *Service) Run(ctx context.Context) error {
 	if s.ran.Swap(true) {
 		return errors.New("service: Run was already called")
@@ -193,7 +190,7 @@ func (s *Service) runRoles(ctx context.Context) error {
 		return unlessStopped(ctx, err)
 	}
 	s.startMonitor(ctx)
-	s.waitForBroker = waits.OnceValue(func() error { return s.ensureTopology(ctx) })
+	s.prepareLinks(ctx)
 	// A job runner forwards wake-ups itself.
 	if s.stores == nil && (s.runs("consume") || s.runs("serve")) && !s.runs("work") {
 		go outbox.ForwardWakeups(ctx, s.config.Store)

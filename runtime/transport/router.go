@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"reflect"
 	"slices"
@@ -21,10 +22,17 @@ import (
 // All topics of one consumer must have the same transport, because no order holds between two
 // brokers. A router cannot include Debezium. A service that breaks these rules does not start.
 // Closing the router closes its transports.
+//
+// A service starts each transport by itself. If one fails, the others continue, and the service
+// logs the error, is not ready, and starts that transport again.
 func NewRouter(byTopic map[string]Transport, others Transport) Transport {
 	r := &router{byTopic: map[string]*route{}}
 	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
-		r.byTopic[topic] = r.add(byTopic[topic])
+		to := r.add(byTopic[topic])
+		r.byTopic[topic] = to
+		if to != nil {
+			to.listed = append(to.listed, topic)
+		}
 	}
 	r.others = r.add(others)
 	return r
@@ -38,7 +46,27 @@ type router struct {
 }
 
 // route gives a transport an identity, since its own type may not be comparable.
-type route struct{ Transport }
+type route struct {
+	Transport
+	listed []string // its topics in byTopic
+}
+
+// Check implements Transport. It also warns of listed topics that the service does not have,
+// because the events of a misspelt topic would go to the wrong broker.
+func (to *route) Check(ctx context.Context, t Topology) (all []Finding, _ error) {
+	for _, topic := range to.listed {
+		if !slices.Contains(t.AllTopics(), topic) {
+			all = append(all, Finding{
+				Severity: Warning, Topic: topic,
+				Message: "the router lists it, but the service neither publishes nor consumes it",
+				Fix:     "check its spelling",
+			})
+		}
+	}
+
+	found, err := to.Transport.Check(ctx, t)
+	return append(all, found...), err
+}
 
 var _ broker.Routing = (*router)(nil)
 
@@ -52,7 +80,7 @@ func (r *router) add(t Transport) *route {
 			return known
 		}
 	}
-	r.routes = append(r.routes, &route{t})
+	r.routes = append(r.routes, &route{Transport: t})
 	return r.routes[len(r.routes)-1]
 }
 
@@ -146,19 +174,8 @@ func (r *router) Ensure(ctx context.Context, t Topology) error {
 	return r.each(t, func(to *route, part Topology) error { return to.Ensure(ctx, part) })
 }
 
-// Check implements Transport. It also warns of listed topics that the service does not have,
-// because the events of a misspelt topic would go to the wrong broker.
+// Check implements Transport.
 func (r *router) Check(ctx context.Context, t Topology) (all []Finding, _ error) {
-	for _, topic := range slices.Sorted(maps.Keys(r.byTopic)) {
-		if !slices.Contains(t.AllTopics(), topic) {
-			all = append(all, Finding{
-				Severity: Warning, Topic: topic,
-				Message: "the router lists it, but the service neither publishes nor consumes it",
-				Fix:     "check its spelling",
-			})
-		}
-	}
-
 	err := r.each(t, func(to *route, part Topology) error {
 		found, err := to.Check(ctx, part)
 		all = append(all, found...)
@@ -177,20 +194,41 @@ func (r *router) Publisher(ctx context.Context, t Topology) (outbox.Publisher, e
 	if err := r.validate(t); err != nil {
 		return nil, err
 	}
-	publishers := map[*route]outbox.Publisher{}
-	for _, to := range r.routes {
-		p, err := to.Publisher(ctx, r.narrow(t, to))
+	var publishers []outbox.Publisher
+	for to, part := range r.Split(t) {
+		p, err := to.Publisher(ctx, part)
 		if err != nil {
 			return nil, err
 		}
-		publishers[to] = p
+		publishers = append(publishers, p)
+	}
+	return r.Join(publishers), nil
+}
+
+// Split yields each transport with its part of a topology. A service uses it to start the
+// transports separately.
+func (r *router) Split(t Topology) iter.Seq2[Transport, Topology] {
+	return func(yield func(Transport, Topology) bool) {
+		for _, to := range r.routes {
+			if !yield(to, r.narrow(t, to)) {
+				return
+			}
+		}
+	}
+}
+
+// Join returns the router's publisher, given those of its transports in the order of Split.
+func (r *router) Join(publishers []outbox.Publisher) outbox.Publisher {
+	byRoute := map[*route]outbox.Publisher{}
+	for i, to := range r.routes {
+		byRoute[to] = publishers[i]
 	}
 
 	byTopic := map[string]outbox.Publisher{}
 	for topic, to := range r.byTopic {
-		byTopic[topic] = publishers[to]
+		byTopic[topic] = byRoute[to]
 	}
-	return outbox.NewRouter(byTopic, publishers[r.others]), nil
+	return outbox.NewRouter(byTopic, byRoute[r.others])
 }
 
 // Subscriber implements Transport.
