@@ -15,7 +15,7 @@ import (
 // queryFiles lists each engine's query templates in the order in which they are written.
 var queryFiles = []string{
 	"enqueue", "relay", "operator", "upkeep", "inbox", "dead_inbox", "holds", "backoffs", "lone",
-	"jobs", "jobs_hold", "jobs_tracked", "idempotency", "identity", "store_list",
+	"jobs", "jobs_hold", "jobs_tracked", "idempotency", "identity", "store_list", "checkpoints",
 }
 
 // ownQueries lists the statements that insert a service's own rows: an event, a dedup record, a job

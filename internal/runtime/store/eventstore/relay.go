@@ -49,6 +49,12 @@ type Relay interface {
 	// Settle atomically records the results of events.
 	Settle(context.Context, SettleParams) (SettleResult, error)
 
+	// ListCheckpoints returns the checkpoints of all topics from one snapshot, in any order.
+	ListCheckpoints(context.Context, ListCheckpointsParams) (ListCheckpointsResult, error)
+	// ReplaceCheckpoints saves some checkpoints, and then deletes others unless they have changed.
+	// After an error it may have made only the first of these changes.
+	ReplaceCheckpoints(context.Context, ReplaceCheckpointsParams) (ReplaceCheckpointsResult, error)
+
 	// EnqueueDue moves due delayed events into the outbox, in order of due time. Each relay calls
 	// it once a second, unless a Status shows that none is due. Only one concurrent call does any
 	// work.

@@ -25,6 +25,9 @@ type SettleParams struct {
 	// Discarded are deleted without being retained. They were discarded by an operator or
 	// republished for one consumer.
 	Discarded []storage.Position
+	// Checkpoints are saved whoever owns their shards. A new one begins no later than the time at
+	// which Published count as published.
+	Checkpoints []Checkpoint
 }
 
 // Retry postpones an event by Delay.

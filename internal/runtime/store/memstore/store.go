@@ -36,6 +36,7 @@ type Store struct {
 	enqueued    time.Time           // the latest time at which an event counts as enqueued
 	actions     []eventstore.Action // of operators
 	unreachable map[outbox.ID][]eventstore.UnreachableTopic
+	checkpoints []eventstore.Checkpoint
 }
 
 type memShard struct {
@@ -387,6 +388,7 @@ func (s *Store) Settle(
 		}
 		return r
 	}
+	s.saveCheckpoints(p.Checkpoints)
 	for _, at := range p.Published {
 		if r := settled(at); r != nil {
 			s.remove(r.Position)

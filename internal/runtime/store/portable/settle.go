@@ -31,6 +31,11 @@ func (s Store) settle(
 	if err != nil {
 		return result, err
 	}
+	// This comes first, so that a new checkpoint begins before its events count as published.
+	if err := sqlstore.SaveCheckpoints(ctx, db, p.Checkpoints); err != nil {
+		return result, err
+	}
+
 	lost := func(at storage.Position) bool { return !owned[at.Shard] }
 	result.Published, err = s.remove(ctx, db, slices.DeleteFunc(slices.Clone(p.Published), lost))
 	if err != nil {

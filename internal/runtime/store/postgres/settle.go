@@ -53,6 +53,9 @@ func (s *engine) Settle(
 	if len(p.Blocking) > 0 {
 		queue(s.sql.BlockKeys(deadColumns(p, p.Blocking)), &result.Blocking)
 	}
+	for _, c := range p.Checkpoints {
+		queue(s.sql.SaveCheckpoint(query.SaveCheckpointParams(c)), new(int))
+	}
 	if err := s.pool.SendBatch(ctx, batch).Close(); err != nil {
 		return eventstore.SettleResult{}, s.failed("outbox: settle", err)
 	}

@@ -293,6 +293,11 @@ type CountRetryingJobsRow struct {
 	FirstSeq int64
 }
 
+type DeleteCheckpointParams struct {
+	ID       storage.ID
+	Revision int64
+}
+
 type DeleteHoldParams struct {
 	Consumer string
 	ID       storage.ID
@@ -678,6 +683,14 @@ type ListBackoffsRow struct {
 	RemainingUs int64
 	Topic       string
 	KeyTenant   string
+}
+
+type ListCheckpointsRow struct {
+	ID        storage.ID
+	Revision  int64
+	Topic     string
+	BeganAt   time.Time
+	Positions []byte
 }
 
 type ListDeadMessagesParams struct {
@@ -1248,6 +1261,14 @@ type SaveBackoffParams struct {
 	Hold     storage.ID
 	Failures int
 	DelayUs  int64
+}
+
+type SaveCheckpointParams struct {
+	ID        storage.ID
+	Revision  int64
+	Topic     string
+	BeganAt   time.Time // zero for none
+	Positions []byte
 }
 
 type SaveJobParams struct {

@@ -138,7 +138,7 @@ func (s *Server) inspect(ctx context.Context, conn *sql.Conn) error {
 	}
 	engines, err := pairs(ctx, conn, "SELECT table_name, engine FROM information_schema.tables "+
 		"WHERE table_schema = DATABASE() AND engine <> 'InnoDB' AND table_name REGEXP '^("+
-		s.prefixed("outbox(_(slow|key|delayed|dead|sent|relay|shard|meta|probe))*|")+
+		s.prefixed("outbox(_(slow|key|delayed|dead|sent|relay|shard|meta|probe|position))*|")+
 		s.prefixed("inbox(_dead|_attempt|_hold|_horizon)*|")+
 		s.prefixed("job(_control|_unique|_lock|_tracked)*|")+
 		s.prefixed("idempotency_key")+")$'")

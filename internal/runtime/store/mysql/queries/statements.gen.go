@@ -59,6 +59,7 @@ type Statements struct {
 	countSent                   string
 	countWrite                  string
 	deleteBackoffs              string
+	deleteCheckpoint            string
 	deleteExpiredKey            string
 	deleteHeldMessages          string
 	deleteHold                  string
@@ -137,6 +138,7 @@ type Statements struct {
 	listActions                 string
 	listAttempts                string
 	listBackoffs                string
+	listCheckpoints             string
 	listDeadMessages            string
 	listDueJobs                 string
 	listDueKeys                 string
@@ -234,6 +236,7 @@ type Statements struct {
 	retryEvent                  string
 	rewriteAction               string
 	saveBackoff                 string
+	saveCheckpoint              string
 	saveJob                     string
 	saveJobNote                 string
 	saveProcess                 string
@@ -307,6 +310,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		countSent:                   rename(countSent),
 		countWrite:                  rename(countWrite),
 		deleteBackoffs:              rename(deleteBackoffs),
+		deleteCheckpoint:            rename(deleteCheckpoint),
 		deleteExpiredKey:            rename(deleteExpiredKey),
 		deleteHeldMessages:          rename(deleteHeldMessages),
 		deleteHold:                  rename(deleteHold),
@@ -385,6 +389,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		listActions:                 rename(listActions),
 		listAttempts:                rename(listAttempts),
 		listBackoffs:                rename(listBackoffs),
+		listCheckpoints:             rename(listCheckpoints),
 		listDeadMessages:            rename(listDeadMessages),
 		listDueJobs:                 rename(listDueJobs),
 		listDueKeys:                 rename(listDueKeys),
@@ -482,6 +487,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		retryEvent:                  rename(retryEvent),
 		rewriteAction:               rename(rewriteAction),
 		saveBackoff:                 rename(saveBackoff),
+		saveCheckpoint:              rename(saveCheckpoint),
 		saveJob:                     rename(saveJob),
 		saveJobNote:                 rename(saveJobNote),
 		saveProcess:                 rename(saveProcess),

@@ -41,6 +41,7 @@ var requiredGrants = []struct {
 }{
 	{"Relay", []grant{
 		{allPrivileges, "outbox outbox_delayed outbox_relay outbox_shard outbox_dead", ""},
+		{allPrivileges, "outbox_position", ""},
 		{"SELECT", "outbox_seq", ""},
 		{"SELECT, INSERT", "outbox_sent", ""},
 		{"EXECUTE", "outbox_maintain", ""},

@@ -53,6 +53,7 @@ type Statements struct {
 	countRetryingJobs                        string
 	countSent                                string
 	deleteBackoffs                           string
+	deleteCheckpoint                         string
 	deleteEvents                             string
 	deleteExpiredKey                         string
 	deleteHeldMessages                       string
@@ -134,6 +135,7 @@ type Statements struct {
 	listAttempts                             string
 	listBackoffs                             string
 	listCaptureSlots                         string
+	listCheckpoints                          string
 	listDeadMessages                         string
 	listDueJobs                              string
 	listEndedJobHolds                        string
@@ -230,6 +232,7 @@ type Statements struct {
 	retryEvents                              string
 	rewriteAction                            string
 	saveBackoff                              string
+	saveCheckpoint                           string
 	saveJob                                  string
 	saveJobNote                              string
 	saveProcess                              string
@@ -301,6 +304,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		countRetryingJobs:                        rename(countRetryingJobs),
 		countSent:                                rename(countSent),
 		deleteBackoffs:                           rename(deleteBackoffs),
+		deleteCheckpoint:                         rename(deleteCheckpoint),
 		deleteEvents:                             rename(deleteEvents),
 		deleteExpiredKey:                         rename(deleteExpiredKey),
 		deleteHeldMessages:                       rename(deleteHeldMessages),
@@ -382,6 +386,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		listAttempts:                             rename(listAttempts),
 		listBackoffs:                             rename(listBackoffs),
 		listCaptureSlots:                         rename(listCaptureSlots),
+		listCheckpoints:                          rename(listCheckpoints),
 		listDeadMessages:                         rename(listDeadMessages),
 		listDueJobs:                              rename(listDueJobs),
 		listEndedJobHolds:                        rename(listEndedJobHolds),
@@ -478,6 +483,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		retryEvents:                              rename(retryEvents),
 		rewriteAction:                            rename(rewriteAction),
 		saveBackoff:                              rename(saveBackoff),
+		saveCheckpoint:                           rename(saveCheckpoint),
 		saveJob:                                  rename(saveJob),
 		saveJobNote:                              rename(saveJobNote),
 		saveProcess:                              rename(saveProcess),

@@ -57,6 +57,7 @@ type Statements struct {
 	countSent                   string
 	countWrite                  string
 	deleteBackoffs              string
+	deleteCheckpoint            string
 	deleteDelayed               string
 	deleteEvents                string
 	deleteExpiredKey            string
@@ -123,6 +124,7 @@ type Statements struct {
 	listActions                 string
 	listAttempts                string
 	listBackoffs                string
+	listCheckpoints             string
 	listDeadMessages            string
 	listDueJobs                 string
 	listDueKeys                 string
@@ -204,6 +206,7 @@ type Statements struct {
 	retryEvent                  string
 	rewriteAction               string
 	saveBackoff                 string
+	saveCheckpoint              string
 	saveJob                     string
 	saveJobNote                 string
 	saveProcess                 string
@@ -274,6 +277,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		countSent:                   rename(countSent),
 		countWrite:                  rename(countWrite),
 		deleteBackoffs:              rename(deleteBackoffs),
+		deleteCheckpoint:            rename(deleteCheckpoint),
 		deleteDelayed:               rename(deleteDelayed),
 		deleteEvents:                rename(deleteEvents),
 		deleteExpiredKey:            rename(deleteExpiredKey),
@@ -340,6 +344,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		listActions:                 rename(listActions),
 		listAttempts:                rename(listAttempts),
 		listBackoffs:                rename(listBackoffs),
+		listCheckpoints:             rename(listCheckpoints),
 		listDeadMessages:            rename(listDeadMessages),
 		listDueJobs:                 rename(listDueJobs),
 		listDueKeys:                 rename(listDueKeys),
@@ -421,6 +426,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		retryEvent:                  rename(retryEvent),
 		rewriteAction:               rename(rewriteAction),
 		saveBackoff:                 rename(saveBackoff),
+		saveCheckpoint:              rename(saveCheckpoint),
 		saveJob:                     rename(saveJob),
 		saveJobNote:                 rename(saveJobNote),
 		saveProcess:                 rename(saveProcess),
