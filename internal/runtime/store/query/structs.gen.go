@@ -831,6 +831,13 @@ type ListHoldsRow struct {
 	Due bool
 }
 
+type ListInboxPositionsRow struct {
+	Source       string
+	Unhandled    int64
+	LastRead     int64
+	LastIdentity string
+}
+
 type ListJobCandidatesParams struct {
 	Queue    string
 	Priority int
@@ -1269,6 +1276,14 @@ type SaveCheckpointParams struct {
 	Topic     string
 	BeganAt   time.Time // zero for none
 	Positions []byte
+}
+
+type SaveInboxPositionParams struct {
+	Consumer     string
+	Source       string
+	Unhandled    int64
+	LastRead     int64
+	LastIdentity string
 }
 
 type SaveJobParams struct {

@@ -170,6 +170,18 @@ ALTER TABLE "outbox_dead" ADD COLUMN error_class TEXT NOT NULL DEFAULT '';
 
 UPDATE "outbox_schema" SET version = 5 WHERE feature = 'outbox';
 
+-- Lets the relay notice that a broker has lost events which it had acknowledged. A row has the
+-- positions at which the broker stored a topic's latest events, for each shard and partition.
+CREATE TABLE "outbox_position" (
+    id        BLOB    NOT NULL PRIMARY KEY,
+    revision  INTEGER NOT NULL, -- rises whenever the row is written
+    topic     TEXT    NOT NULL,
+    began_at  INTEGER NOT NULL, -- the row covers the events that were settled from then on
+    positions BLOB    NOT NULL
+) STRICT;
+
+UPDATE "outbox_schema" SET version = 6 WHERE feature = 'outbox';
+
 -- Creates the tables for background jobs. Your service enqueues a job in the same transaction as
 -- its own data, and a job runner starts it once that transaction has committed.
 

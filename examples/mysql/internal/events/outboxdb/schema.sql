@@ -182,6 +182,18 @@ CREATE TABLE IF NOT EXISTS `outbox_probe` (
 
 UPDATE `outbox_schema` SET version = 5 WHERE feature = 'outbox';
 
+-- Lets the relay notice that a broker has lost events which it had acknowledged. A row has the
+-- positions at which the broker stored a topic's latest events, for each shard and partition.
+CREATE TABLE IF NOT EXISTS `outbox_position` (
+    id        BINARY(16)      NOT NULL PRIMARY KEY,
+    revision  BIGINT          NOT NULL, -- rises whenever the row is written
+    topic     VARBINARY(1024) NOT NULL,
+    began_at  BIGINT          NOT NULL, -- the row covers the events that were settled from then on
+    positions LONGBLOB        NOT NULL
+) ENGINE = InnoDB ROW_FORMAT = DYNAMIC;
+
+UPDATE `outbox_schema` SET version = 6 WHERE feature = 'outbox';
+
 -- Creates the inbox. A consumer records each event here, in the transaction of its handler, so a
 -- second delivery of the event has no effect.
 
@@ -281,6 +293,20 @@ CREATE TABLE IF NOT EXISTS `inbox_backoff` (
 ) ENGINE = InnoDB ROW_FORMAT = DYNAMIC;
 
 UPDATE `outbox_schema` SET version = 4 WHERE feature = 'inbox';
+
+-- How far each consumer has read at the broker. The consumer compares this with the messages that
+-- the broker has, to find those that expired unread, and those that took the place of lost ones.
+CREATE TABLE IF NOT EXISTS `inbox_position` (
+    consumer      VARBINARY(1024) NOT NULL,
+    source        VARBINARY(1024) NOT NULL, -- what the consumer reads, such as a partition
+    unhandled     BIGINT          NOT NULL, -- the position of the first message that may be unhandled
+    last_read     BIGINT          NOT NULL, -- the position of the last message that was read
+    last_identity VARBINARY(1024) NOT NULL, -- distinguishes that message from a later one there
+    saved_at      BIGINT          NOT NULL,
+    PRIMARY KEY (consumer, source)
+) ENGINE = InnoDB ROW_FORMAT = DYNAMIC;
+
+UPDATE `outbox_schema` SET version = 5 WHERE feature = 'inbox';
 
 -- Keeps published events for the period that relay.retention sets, so that operators can inspect
 -- them and publish them again.

@@ -358,6 +358,50 @@ ALTER TABLE "outbox_dead" ADD COLUMN error_class text NOT NULL DEFAULT '';
 
 UPDATE "outbox_schema" SET version = 7 WHERE feature = 'outbox';
 
+-- PostgreSQL 19 can decode logically although wal_level is replica, so the trigger that orders events
+-- must read effective_wal_level before it looks for Debezium's slot. The function is changed in its
+-- current definition, which keeps its owner and its search path.
+
+DO $slots$
+BEGIN
+    EXECUTE pg_catalog.replace(pg_catalog.pg_get_functiondef('"outbox_place"'::regproc),
+        $test$IF current_setting('wal_level') = 'logical'$test$,
+        $test$IF coalesce(current_setting('effective_wal_level', true), current_setting('wal_level')) = 'logical'$test$);
+END
+$slots$;
+
+UPDATE "outbox_schema" SET version = 8 WHERE feature = 'outbox';
+
+-- Lets the relay notice that a broker has lost events which it had acknowledged. A row has the
+-- positions at which the broker stored a topic's latest events, for each shard and partition.
+CREATE TABLE "outbox_position" (
+    id        uuid        PRIMARY KEY,
+    revision  bigint      NOT NULL, -- rises whenever the row is written
+    topic     text        NOT NULL,
+    began_at  timestamptz NOT NULL, -- the row covers the events that were settled from then on
+    positions bytea       NOT NULL
+);
+
+-- Each settle rewrites a row, and the positions would not compress.
+ALTER TABLE "outbox_position" ALTER COLUMN positions SET STORAGE EXTERNAL;
+
+-- Gives each role the same rights to read and write the new table as it has on "outbox_shard".
+DO $rights$
+DECLARE
+    r record;
+BEGIN
+    FOR r IN
+        SELECT a.privilege_type AS privilege, CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END AS grantee
+        FROM pg_catalog.pg_class c CROSS JOIN LATERAL pg_catalog.aclexplode(coalesce(c.relacl, pg_catalog.acldefault('r', c.relowner))) AS a
+        WHERE c.oid = '"outbox_shard"'::regclass AND a.privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'DELETE')
+    LOOP
+        EXECUTE pg_catalog.format('GRANT %s ON %s TO %s', r.privilege, '"outbox_position"', r.grantee);
+    END LOOP;
+END
+$rights$;
+
+UPDATE "outbox_schema" SET version = 9 WHERE feature = 'outbox';
+
 -- Creates the inbox. A consumer records each event here, in the transaction of its handler, so a
 -- second delivery of the event has no effect.
 
@@ -464,6 +508,20 @@ CREATE TABLE "inbox_backoff" (
 CREATE INDEX "inbox_backoff_hold" ON "inbox_backoff" (consumer, hold);
 
 UPDATE "outbox_schema" SET version = 5 WHERE feature = 'inbox';
+
+-- How far each consumer has read at the broker. The consumer compares this with the messages that
+-- the broker has, to find those that expired unread, and those that took the place of lost ones.
+CREATE TABLE "inbox_position" (
+    consumer      text        NOT NULL,
+    source        text        NOT NULL, -- what the consumer reads, such as a partition
+    unhandled     bigint      NOT NULL, -- the position of the first message that may be unhandled
+    last_read     bigint      NOT NULL, -- the position of the last message that was read
+    last_identity text        NOT NULL, -- distinguishes that message from a later one there
+    saved_at      timestamptz NOT NULL,
+    PRIMARY KEY (consumer, source)
+);
+
+UPDATE "outbox_schema" SET version = 6 WHERE feature = 'inbox';
 
 -- Creates the list of stores, for a service that uses several databases or schemas. The table stays
 -- empty in a service with one store.

@@ -135,6 +135,7 @@ type Statements struct {
 	listExpiredJobs             string
 	listHeldByKey               string
 	listHolds                   string
+	listInboxPositions          string
 	listJobCandidates           string
 	listJobControls             string
 	listJobHeads                string
@@ -207,6 +208,7 @@ type Statements struct {
 	rewriteAction               string
 	saveBackoff                 string
 	saveCheckpoint              string
+	saveInboxPosition           string
 	saveJob                     string
 	saveJobNote                 string
 	saveProcess                 string
@@ -355,6 +357,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		listExpiredJobs:             rename(listExpiredJobs),
 		listHeldByKey:               rename(listHeldByKey),
 		listHolds:                   rename(listHolds),
+		listInboxPositions:          rename(listInboxPositions),
 		listJobCandidates:           rename(listJobCandidates),
 		listJobControls:             rename(listJobControls),
 		listJobHeads:                rename(listJobHeads),
@@ -427,6 +430,7 @@ func NewStatements(names tables.Names, features tables.Features, own Own) *State
 		rewriteAction:               rename(rewriteAction),
 		saveBackoff:                 rename(saveBackoff),
 		saveCheckpoint:              rename(saveCheckpoint),
+		saveInboxPosition:           rename(saveInboxPosition),
 		saveJob:                     rename(saveJob),
 		saveJobNote:                 rename(saveJobNote),
 		saveProcess:                 rename(saveProcess),

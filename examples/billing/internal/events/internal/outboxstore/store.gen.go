@@ -29,8 +29,8 @@ var catalogue = sqlitestore.NewCatalogue(store.Settings{
 	Tables: store.Tables{
 		Migrations: "db/migrations",
 		Versions: []store.Version{
-			{Feature: "outbox", Version: 5},
-			{Feature: "inbox", Version: 5},
+			{Feature: "outbox", Version: 6},
+			{Feature: "inbox", Version: 6},
 		},
 		Indexes: []string{
 			`outbox_retry`, `outbox_causation`, `outbox_delayed_due`, `outbox_dead_order`,

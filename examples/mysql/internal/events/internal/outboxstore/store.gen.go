@@ -31,8 +31,8 @@ var catalogue = mysqlstore.NewCatalogue(store.Settings{
 	Tables: store.Tables{
 		Migrations: "db/migrations",
 		Versions: []store.Version{
-			{Feature: "outbox", Version: 5},
-			{Feature: "inbox", Version: 4},
+			{Feature: "outbox", Version: 6},
+			{Feature: "inbox", Version: 5},
 			{Feature: "retention", Version: 1},
 			{Feature: "idempotency", Version: 2},
 		},

@@ -30,15 +30,16 @@ var catalogue = pgstore.NewCatalogue(store.Settings{
 	Tables: store.Tables{
 		Migrations: "db/migrations",
 		Versions: []store.Version{
-			{Feature: "outbox", Version: 7},
-			{Feature: "inbox", Version: 5},
+			{Feature: "outbox", Version: 9},
+			{Feature: "inbox", Version: 6},
 			{Feature: "retention", Version: 3},
 		},
 		Names: []string{
 			`"inbox"`, `"inbox_attempt"`, `"inbox_backoff"`, `"inbox_dead"`, `"inbox_hold"`,
-			`"inbox_horizon"`, `"outbox"`, `"outbox_action"`, `"outbox_dead"`, `"outbox_delayed"`,
-			`"outbox_meta"`, `"outbox_relay"`, `"outbox_schema"`, `"outbox_sent"`,
-			`"outbox_sent_default"`, `"outbox_shard"`, `"outbox_status"`, `"outbox_store_list"`,
+			`"inbox_horizon"`, `"inbox_position"`, `"outbox"`, `"outbox_action"`, `"outbox_dead"`,
+			`"outbox_delayed"`, `"outbox_meta"`, `"outbox_position"`, `"outbox_relay"`,
+			`"outbox_schema"`, `"outbox_sent"`, `"outbox_sent_default"`, `"outbox_shard"`,
+			`"outbox_status"`, `"outbox_store_list"`,
 		},
 		Functions: []string{
 			`"outbox_check_row"`, `"outbox_maintain"`, `"outbox_place"`, `"outbox_readable"`,

@@ -358,6 +358,50 @@ ALTER TABLE "outbox_dead" ADD COLUMN error_class text NOT NULL DEFAULT '';
 
 UPDATE "outbox_schema" SET version = 7 WHERE feature = 'outbox';
 
+-- PostgreSQL 19 can decode logically although wal_level is replica, so the trigger that orders events
+-- must read effective_wal_level before it looks for Debezium's slot. The function is changed in its
+-- current definition, which keeps its owner and its search path.
+
+DO $slots$
+BEGIN
+    EXECUTE pg_catalog.replace(pg_catalog.pg_get_functiondef('"outbox_place"'::regproc),
+        $test$IF current_setting('wal_level') = 'logical'$test$,
+        $test$IF coalesce(current_setting('effective_wal_level', true), current_setting('wal_level')) = 'logical'$test$);
+END
+$slots$;
+
+UPDATE "outbox_schema" SET version = 8 WHERE feature = 'outbox';
+
+-- Lets the relay notice that a broker has lost events which it had acknowledged. A row has the
+-- positions at which the broker stored a topic's latest events, for each shard and partition.
+CREATE TABLE "outbox_position" (
+    id        uuid        PRIMARY KEY,
+    revision  bigint      NOT NULL, -- rises whenever the row is written
+    topic     text        NOT NULL,
+    began_at  timestamptz NOT NULL, -- the row covers the events that were settled from then on
+    positions bytea       NOT NULL
+);
+
+-- Each settle rewrites a row, and the positions would not compress.
+ALTER TABLE "outbox_position" ALTER COLUMN positions SET STORAGE EXTERNAL;
+
+-- Gives each role the same rights to read and write the new table as it has on "outbox_shard".
+DO $rights$
+DECLARE
+    r record;
+BEGIN
+    FOR r IN
+        SELECT a.privilege_type AS privilege, CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END AS grantee
+        FROM pg_catalog.pg_class c CROSS JOIN LATERAL pg_catalog.aclexplode(coalesce(c.relacl, pg_catalog.acldefault('r', c.relowner))) AS a
+        WHERE c.oid = '"outbox_shard"'::regclass AND a.privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'DELETE')
+    LOOP
+        EXECUTE pg_catalog.format('GRANT %s ON %s TO %s', r.privilege, '"outbox_position"', r.grantee);
+    END LOOP;
+END
+$rights$;
+
+UPDATE "outbox_schema" SET version = 9 WHERE feature = 'outbox';
+
 -- Creates the tables for background jobs. Your service enqueues a job in the same transaction as
 -- its own data, and a job runner starts it once that transaction has committed.
 

@@ -33,8 +33,8 @@ var catalogue = sqlitestore.NewCatalogue(store.Settings{
 	Tables: store.Tables{
 		Migrations: "db/migrations",
 		Versions: []store.Version{
-			{Feature: "outbox", Version: 5},
-			{Feature: "inbox", Version: 5},
+			{Feature: "outbox", Version: 6},
+			{Feature: "inbox", Version: 6},
 			{Feature: "jobs", Version: 4},
 			{Feature: "idempotency", Version: 2},
 		},

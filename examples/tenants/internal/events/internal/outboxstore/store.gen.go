@@ -35,17 +35,17 @@ var catalogue = pgstore.NewCatalogue(store.Settings{
 	Tables: store.Tables{
 		Migrations: "",
 		Versions: []store.Version{
-			{Feature: "outbox", Version: 7},
-			{Feature: "inbox", Version: 5},
+			{Feature: "outbox", Version: 9},
+			{Feature: "inbox", Version: 6},
 			{Feature: "jobs", Version: 4},
 			{Feature: "idempotency", Version: 2},
 		},
 		Names: []string{
 			`"idempotency_key"`, `"inbox"`, `"inbox_attempt"`, `"inbox_backoff"`, `"inbox_dead"`,
-			`"inbox_hold"`, `"inbox_horizon"`, `"job"`, `"job_control"`, `"job_hold"`,
-			`"job_tracked"`, `"outbox"`, `"outbox_action"`, `"outbox_dead"`, `"outbox_delayed"`,
-			`"outbox_meta"`, `"outbox_relay"`, `"outbox_schema"`, `"outbox_shard"`,
-			`"outbox_status"`, `"outbox_store_list"`,
+			`"inbox_hold"`, `"inbox_horizon"`, `"inbox_position"`, `"job"`, `"job_control"`,
+			`"job_hold"`, `"job_tracked"`, `"outbox"`, `"outbox_action"`, `"outbox_dead"`,
+			`"outbox_delayed"`, `"outbox_meta"`, `"outbox_position"`, `"outbox_relay"`,
+			`"outbox_schema"`, `"outbox_shard"`, `"outbox_status"`, `"outbox_store_list"`,
 		},
 		Functions: []string{
 			`"job_place"`, `"outbox_check_row"`, `"outbox_place"`, `"outbox_readable"`,

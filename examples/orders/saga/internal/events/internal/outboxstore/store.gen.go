@@ -30,14 +30,14 @@ var catalogue = pgstore.NewCatalogue(store.Settings{
 	Tables: store.Tables{
 		Migrations: "migrations",
 		Versions: []store.Version{
-			{Feature: "outbox", Version: 7},
+			{Feature: "outbox", Version: 9},
 			{Feature: "jobs", Version: 4},
 		},
 		Names: []string{
 			`"job"`, `"job_control"`, `"job_hold"`, `"job_tracked"`, `"outbox"`,
 			`"outbox_action"`, `"outbox_dead"`, `"outbox_delayed"`, `"outbox_meta"`,
-			`"outbox_relay"`, `"outbox_schema"`, `"outbox_shard"`, `"outbox_status"`,
-			`"outbox_store_list"`,
+			`"outbox_position"`, `"outbox_relay"`, `"outbox_schema"`, `"outbox_shard"`,
+			`"outbox_status"`, `"outbox_store_list"`,
 		},
 		Functions: []string{
 			`"job_place"`, `"outbox_check_row"`, `"outbox_place"`, `"outbox_readable"`,

@@ -29,14 +29,14 @@ var catalogue = pgstore.NewCatalogue(store.Settings{
 	Tables: store.Tables{
 		Migrations: "migrations",
 		Versions: []store.Version{
-			{Feature: "outbox", Version: 7},
-			{Feature: "inbox", Version: 5},
+			{Feature: "outbox", Version: 9},
+			{Feature: "inbox", Version: 6},
 		},
 		Names: []string{
 			`"inbox"`, `"inbox_attempt"`, `"inbox_backoff"`, `"inbox_dead"`, `"inbox_hold"`,
-			`"inbox_horizon"`, `"outbox"`, `"outbox_action"`, `"outbox_dead"`, `"outbox_delayed"`,
-			`"outbox_meta"`, `"outbox_relay"`, `"outbox_schema"`, `"outbox_shard"`,
-			`"outbox_status"`, `"outbox_store_list"`,
+			`"inbox_horizon"`, `"inbox_position"`, `"outbox"`, `"outbox_action"`, `"outbox_dead"`,
+			`"outbox_delayed"`, `"outbox_meta"`, `"outbox_position"`, `"outbox_relay"`,
+			`"outbox_schema"`, `"outbox_shard"`, `"outbox_status"`, `"outbox_store_list"`,
 		},
 		Functions: []string{
 			`"outbox_check_row"`, `"outbox_place"`, `"outbox_readable"`, `"outbox_text"`,

@@ -224,6 +224,19 @@ ALTER TABLE "outbox_dead" ADD COLUMN error_class TEXT NOT NULL DEFAULT '';
 
 UPDATE "outbox_schema" SET version = 5 WHERE feature = 'outbox';
 `},
+	{Feature: "outbox", Version: 6, SQL: `
+-- Lets the relay notice that a broker has lost events which it had acknowledged. A row has the
+-- positions at which the broker stored a topic's latest events, for each shard and partition.
+CREATE TABLE "outbox_position" (
+    id        BLOB    NOT NULL PRIMARY KEY,
+    revision  INTEGER NOT NULL, -- rises whenever the row is written
+    topic     TEXT    NOT NULL,
+    began_at  INTEGER NOT NULL, -- the row covers the events that were settled from then on
+    positions BLOB    NOT NULL
+) STRICT;
+
+UPDATE "outbox_schema" SET version = 6 WHERE feature = 'outbox';
+`},
 	{Feature: "inbox", Version: 1, SQL: `
 -- Creates the inbox. A consumer records each event here, in the transaction of its handler, so a
 -- second delivery of the event has no effect.
@@ -348,6 +361,21 @@ CREATE TABLE "inbox_backoff" (
 CREATE INDEX "inbox_backoff_hold" ON "inbox_backoff" (consumer, hold);
 
 UPDATE "outbox_schema" SET version = 5 WHERE feature = 'inbox';
+`},
+	{Feature: "inbox", Version: 6, SQL: `
+-- How far each consumer has read at the broker. The consumer compares this with the messages that
+-- the broker has, to find those that expired unread, and those that took the place of lost ones.
+CREATE TABLE "inbox_position" (
+    consumer      TEXT    NOT NULL,
+    source        TEXT    NOT NULL, -- what the consumer reads, such as a partition
+    unhandled     INTEGER NOT NULL, -- the position of the first message that may be unhandled
+    last_read     INTEGER NOT NULL, -- the position of the last message that was read
+    last_identity TEXT    NOT NULL, -- distinguishes that message from a later one there
+    saved_at      INTEGER NOT NULL,
+    PRIMARY KEY (consumer, source)
+) STRICT;
+
+UPDATE "outbox_schema" SET version = 6 WHERE feature = 'inbox';
 `},
 	{Feature: "retention", Version: 1, SQL: `
 -- Keeps published events for the period that relay.retention sets, so that operators can inspect
