@@ -131,6 +131,9 @@ func (v *verification) database(ctx context.Context) error {
 	case errors.Is(err, eventstore.ErrUnusable):
 		v.report("tables", v.directed(err))
 		return errProblems // the other checks would only say the same
+	case errors.As(err, new(eventstore.RefusedSetting)):
+		v.report("database", err.Error())
+		return errProblems
 	case err != nil:
 		return err
 	}

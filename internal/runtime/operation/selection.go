@@ -107,11 +107,14 @@ func ParseType(text string) (string, int32, error) {
 	return name, int32(version), err
 }
 
-// Now returns the database's time. On a standby, or with a role that may only read, it returns the
-// local time and calls warn with the reason why a relay could not use the connection.
+// Now returns the database's time. On a standby, on a server with an unsuitable setting, or with a
+// role that may only read, it returns the local time and calls warn with the reason why a relay
+// could not use the connection.
 func Now(ctx context.Context, o *parts.Store, warn func(error)) (time.Time, error) {
 	now, err := NowInService(ctx, o, warn)
-	if handlertx.IsReadOnly(err) {
+	// MySQL's store refuses every write by itself while a setting is unsuitable.
+	_, isSetting := errors.AsType[eventstore.RefusedSetting](err)
+	if handlertx.IsReadOnly(err) || isSetting && o.MySQL != nil {
 		warn(err)
 		return time.Now(), nil
 	}

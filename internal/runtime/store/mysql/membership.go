@@ -24,6 +24,9 @@ func (s *engine) Register(
 func (s *engine) Check(
 	ctx context.Context, p eventstore.CheckParams,
 ) (eventstore.CheckResult, error) {
+	if err := s.server.InspectIfLossy(ctx); err != nil { // a relay must not publish meanwhile
+		return eventstore.CheckResult{}, fmt.Errorf("outbox: check: %w", err)
+	}
 	r, err := s.onPrimary(ctx, (*operations).CheckRelay, p.Relay)
 	switch {
 	case errors.Is(err, sql.ErrNoRows):

@@ -70,9 +70,9 @@
 //
 // # Crashes and switchovers
 //
-// A session cannot choose how its commits are flushed or replicated, so the store refuses a server
-// whose settings can lose them. It reads the settings at its first use, when a relay or a job
-// runner starts, and after a switchover.
+// A session cannot choose how its commits are flushed or replicated, so the store treats a server
+// whose settings can lose them as read-only. It reads the settings at its first use, after a
+// switchover, and in the regular checks of a service or a job runner.
 //
 // Without a synchronous binary log, InnoDB can show a commit before it is durable. The relay then
 // makes one small write after each read that found events, which flushes the log before they are

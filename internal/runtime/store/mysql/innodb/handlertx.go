@@ -122,7 +122,7 @@ func (s *Server) prepare(ctx context.Context, conn *handlerConn, o handlertx.Opt
 			return cmp.Or(err, handlertx.ErrReadOnly)
 		}
 	}
-	err = s.inspectIfNew(ctx, conn.Conn)
+	err = s.inspectIfNeeded(ctx, conn.Conn)
 	if err == nil && conn.expected == nil && s.needsCounters(o) {
 		conn.expected, err = readCounters(ctx, conn.Conn)
 	}

@@ -30,6 +30,7 @@ type Server struct {
 
 	isMariaDB atomic.Pointer[bool] // nil until known
 	inspected atomic.Int64         // primary.changes when the settings were read
+	isLossy   atomic.Bool          // the last inspection found that commits can be lost
 
 	rights   renumberRights
 	watcher  *silence.Watcher
@@ -87,7 +88,7 @@ func (s *Server) WithConn(ctx context.Context, f func(*sql.Conn) error) error {
 
 // leaveIfReadOnly closes conn after a refused write, and marks err if the server is the cause.
 func (s *Server) leaveIfReadOnly(ctx context.Context, conn *sql.Conn, err error) error {
-	if !handlertx.IsReadOnly(err) {
+	if !handlertx.IsReadOnly(err) || isLoss(err) {
 		return err
 	}
 	defer sqlconn.Discard(conn)
@@ -116,9 +117,19 @@ func (s *Server) Inspect(ctx context.Context) error {
 	return s.WithConn(ctx, func(conn *sql.Conn) error { return s.inspect(ctx, conn) })
 }
 
-// inspectIfNew inspects a server at its first use. A promoted replica often has other settings.
-func (s *Server) inspectIfNew(ctx context.Context, conn *sql.Conn) error {
-	if s.settings.Load() != nil && s.inspected.Load() == s.primary.changes.Load() {
+// InspectIfLossy returns an error while a server that was found to lose commits still can.
+func (s *Server) InspectIfLossy(ctx context.Context) error {
+	if !s.isLossy.Load() {
+		return nil
+	}
+	return s.Inspect(ctx)
+}
+
+// inspectIfNeeded inspects a server at its first use, since a promoted replica often has other
+// settings. It inspects a server that can lose commits at every use, so work resumes with the fix.
+func (s *Server) inspectIfNeeded(ctx context.Context, conn *sql.Conn) error {
+	isKnown := s.settings.Load() != nil && s.inspected.Load() == s.primary.changes.Load()
+	if isKnown && !s.isLossy.Load() {
 		return nil
 	}
 	return s.inspect(ctx, conn)
@@ -132,6 +143,9 @@ func (s *Server) inspect(ctx context.Context, conn *sql.Conn) error {
 	}
 	if err == nil {
 		err = found.checkDurability(ctx, conn)
+	}
+	if err == nil || isLoss(err) {
+		s.isLossy.Store(err != nil)
 	}
 	if err != nil {
 		return err
@@ -157,7 +171,7 @@ func (s *Server) inspect(ctx context.Context, conn *sql.Conn) error {
 // without a synchronous binary log. It reports true until the server has been inspected.
 func (s *Server) ShowsUnflushed() bool {
 	settings := s.settings.Load()
-	return settings == nil || (*settings)["sync_binlog"] != "1"
+	return settings == nil || (*settings)["sync_binlog"] != "1" || settings.hasBinlogInInnoDB()
 }
 
 // MissingIndexes describes each index, given as table.index, that does not exist.

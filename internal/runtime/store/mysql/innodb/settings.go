@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -56,7 +57,7 @@ const acceptLoss = "@outboxgen_accept_loss"
 // durabilityVariables are those that losses reads. MySQL has two plug-ins for semi-synchronous
 // replication, whose variables have different names.
 var durabilityVariables = []string{
-	"innodb_flush_log_at_trx_commit", "sync_binlog",
+	"innodb_flush_log_at_trx_commit", "sync_binlog", "binlog_storage_engine",
 	"rpl_semi_sync_master_enabled", "rpl_semi_sync_master_wait_point",
 	"rpl_semi_sync_source_enabled", "rpl_semi_sync_source_wait_point",
 }
@@ -69,7 +70,7 @@ func (s settings) losses() []string {
 	rules := []rule{{"innodb_flush_log_at_trx_commit", isUnflushed, "a crash" + undoes + "1"}}
 
 	// Recovery rolls back what the binary log lacks, unless MariaDB has also flushed the commit.
-	if s["innodb_flush_log_at_trx_commit"] != "3" {
+	if s["innodb_flush_log_at_trx_commit"] != "3" && !s.hasBinlogInInnoDB() {
 		rules = append(rules, rule{"sync_binlog", not("1"), "a crash" + undoes + "1"})
 	}
 	for _, plugin := range []string{"rpl_semi_sync_master_", "rpl_semi_sync_source_"} {
@@ -81,7 +82,29 @@ func (s settings) losses() []string {
 	return s.broken(rules)
 }
 
-// checkDurability returns an error if the server can lose commits, and conn does not accept that.
+// hasBinlogInInnoDB reports whether MariaDB writes its binary log through InnoDB's own log, as it
+// can from 12.3. The server then ignores sync_binlog.
+func (s settings) hasBinlogInInnoDB() bool {
+	return strings.EqualFold(s["binlog_storage_engine"], "innodb")
+}
+
+// lossError reports a server that can lose commits. The store does not write to such a server, so
+// the error matches handlertx.ErrReadOnly: work waits without using attempts, and reads continue.
+type lossError struct{ losses []string }
+
+func (e lossError) Error() string {
+	return fmt.Sprintf("nothing is written while the server can lose commits: %s; to accept the "+
+		"loss instead, add the parameter %s=1 to the DSN", strings.Join(e.losses, "; "), acceptLoss)
+}
+
+func (lossError) Unwrap() error { return handlertx.ErrReadOnly }
+
+func isLoss(err error) bool {
+	_, ok := errors.AsType[lossError](err)
+	return ok
+}
+
+// checkDurability returns a lossError if the server can lose commits, unless conn accepts that.
 func (s settings) checkDurability(ctx context.Context, conn *sql.Conn) error {
 	losses := s.losses()
 	if len(losses) == 0 {
@@ -93,8 +116,7 @@ func (s settings) checkDurability(ctx context.Context, conn *sql.Conn) error {
 	if err != nil || isAccepted {
 		return err
 	}
-	return fmt.Errorf("%w: %s; to accept the loss instead, add the parameter %s=1 to the DSN",
-		eventstore.ErrUnusable, strings.Join(losses, "; "), acceptLoss)
+	return eventstore.RefusedSetting{Err: lossError{losses}}
 }
 
 func (s settings) isolation() string {
@@ -177,11 +199,11 @@ func (s settings) check() error {
 		problems = append(problems, "SHOW VARIABLES is incomplete: set sql_select_limit to DEFAULT")
 	}
 	if len(problems) > 0 {
-		reason := eventstore.ErrUnusable
+		text := strings.Join(problems, "; ")
 		if isImitation(s["version"]) {
-			reason = eventstore.ErrImitation
+			return fmt.Errorf("%w: %s", eventstore.ErrImitation, text)
 		}
-		return fmt.Errorf("%w: %s", reason, strings.Join(problems, "; "))
+		return eventstore.RefusedSetting{Err: fmt.Errorf("%w: %s", eventstore.ErrUnusable, text)}
 	}
 	for name, value := range s {
 		if strings.HasSuffix(name, "read_only") && value != "OFF" { // a failover may fix this

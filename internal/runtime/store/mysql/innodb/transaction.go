@@ -47,7 +47,7 @@ func seconds(d time.Duration) string {
 // itself, and a session that nothing has changed needs neither SET.
 func (s *Server) inSession(ctx context.Context, conn *sql.Conn, o session, f func() error) error {
 	defer sqlconn.LinkOf(conn).CutAfter(ctx)() // Commit and Rollback take no context
-	if err := s.inspectIfNew(ctx, conn); err != nil {
+	if err := s.inspectIfNeeded(ctx, conn); err != nil {
 		return err
 	}
 	usual, restored := *s.settings.Load(), false
