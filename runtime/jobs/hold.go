@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"log/slog"
-	"sync"
+	"fmt"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
@@ -63,25 +62,19 @@ func (r *record) mayHoldKey() bool {
 	return r.Key != "" && cmp.Or(r.Outcome, r.State) == jobstore.Dead && !r.Cancel
 }
 
-// holdsKey reports whether the job is dead, and keeps the later jobs of its key waiting. A role
-// that may not read the holds treats the job as ended.
+// holdsKey reports whether the job is dead, and keeps the later jobs of its key waiting. It fails
+// if the role may not read the holds, because the caller would otherwise leave a key held.
 func (r *record) holdsKey(ctx context.Context, s jobstore.Statements) (bool, error) {
 	if !r.mayHoldKey() {
 		return false, nil
 	}
 	found, err := s.HasHold(ctx, r.Ref)
-	isRefusedHarmlessly := handlertx.IsDenied(err) && !deniedAndAborted(err)
-	if isRefusedHarmlessly || errors.Is(err, jobstore.ErrHoldsDenied) {
-		warnOfDeniedHolds()
-		return false, nil
+	if handlertx.IsDenied(err) || errors.Is(err, jobstore.ErrHoldsDenied) {
+		return false, fmt.Errorf("jobs: dead job %s may hold its key; grant SELECT on job_hold: %w",
+			r.ID, err)
 	}
 	return found, err
 }
-
-var warnOfDeniedHolds = sync.OnceFunc(func() {
-	slog.Warn("jobs: a dead job that holds its key cannot be cancelled or replaced; " +
-		"grant SELECT on job_hold")
-})
 
 // releaseKeys continues the keys whose dead jobs have been replayed, cancelled, erased or deleted.
 // It returns how many holds it has deleted.

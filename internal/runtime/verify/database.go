@@ -206,6 +206,23 @@ func (c Checker) Grants(ctx context.Context, hasSeveralStores bool, reported []s
 	}
 	isReported := func(text string) bool { return slices.Contains(reported, text) }
 	c.Warn("rights", slices.DeleteFunc(missing, isReported)...)
+	c.checkProbeGrant(ctx)
+}
+
+// checkProbeGrant warns if the role could not test MySQL for a full disk when a handler fails.
+func (c Checker) checkProbeGrant(ctx context.Context) {
+	hasHandlers := c.Store.Jobs != nil || len(declared.Consumers(c.Store)) > 0
+	if c.Store.MySQL == nil || !hasHandlers {
+		return
+	}
+
+	switch grant, err := c.Store.MySQL.MissingProbeGrant(ctx); {
+	case err != nil:
+		c.Warn("rights", err.Error())
+	case grant != "":
+		c.Warn("rights", "a full disk would use the attempts of handlers that run under this "+
+			"role; grant it "+grant)
+	}
 }
 
 // Replication warns if the service can act on a commit that the server's replica lacks.

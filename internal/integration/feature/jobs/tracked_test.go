@@ -2,6 +2,7 @@ package jobs_test
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 const grantAllButTracked = `GRANT SELECT, INSERT, UPDATE, DELETE
@@ -124,4 +126,34 @@ func TestBulkEnqueueIsRecognisedByItsGuards(t *testing.T) {
 		}
 		return err
 	}))
+}
+
+func TestCancellingADeadJobWithoutRightsOnHoldsNamesTheGrant(t *testing.T) {
+	t.Parallel()
+	w, job := newWorld(t, "postgresql"), uniqueJob{Kind: "grant", By: "order"}
+	w.exec("GRANT SELECT, INSERT, UPDATE ON job, job_tracked TO pg_monitor")
+	w.enqueue(job)
+	queue := jobs.Queue{Name: "q", Routes: []jobs.Route{{
+		Type: job.OutboxJob().Type,
+		Run: func(context.Context, *jobs.Attempt, jobs.Args) error {
+			return outbox.Permanent(errors.New("the partner refuses"))
+		},
+	}}}
+	runner, err := jobs.NewRunner(w.store, jobs.Config{}, queue)
+	w.must(err)
+	_, err = runner.RunOnce(t.Context())
+	w.must(err)
+
+	app := open(t, w.url+"&role=pg_monitor")
+	cancel := func(tx any) error {
+		m, err := jobs.CancelTx(t.Context(), app.store, tx, jobs.ByUnique(job))
+		w.want("the call has matched a job", m != jobs.Matched{}, err == nil)
+		return err
+	}
+	err = app.transact(t.Context(), cancel)
+	if err == nil || !strings.Contains(err.Error(), "grant SELECT on job_hold") {
+		t.Errorf("got %v, want an error that names the grant", err)
+	}
+	w.exec("GRANT SELECT ON job_hold TO pg_monitor")
+	w.must(app.transact(t.Context(), cancel))
 }

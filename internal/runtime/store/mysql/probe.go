@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"strings"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/fault"
+	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/sqlconn"
 )
 
@@ -29,6 +31,30 @@ func (s *engine) openProbe(ctx context.Context) (fault.Probe, error) {
 		WriteLarge: func(ctx context.Context) error { return s.writeLarge(ctx, conn) },
 		Close:      func() { go func() { _, _ = conn.Close(), extra.Close() }() },
 	}, nil
+}
+
+// MissingProbeGrant implements parts.MySQL. Its statements change no row.
+func (s *engine) MissingProbeGrant(ctx context.Context) (string, error) {
+	table := "`" + s.Settings.Names.Outbox + "outbox_probe`"
+	var missing []string
+	for _, statement := range []string{
+		"SELECT padding FROM " + table + " WHERE FALSE",
+		"INSERT INTO " + table + " (padding) SELECT '' FROM DUAL WHERE FALSE",
+		"DELETE FROM " + table + " WHERE FALSE",
+	} {
+		_, err := s.pool.ExecContext(ctx, statement)
+		if handlertx.IsDenied(err) {
+			right, _, _ := strings.Cut(statement, " ")
+			missing = append(missing, right)
+		} else if err != nil {
+			return "", s.failed("outbox: check the rights on outbox_probe", err)
+		}
+	}
+
+	if len(missing) == 0 {
+		return "", nil
+	}
+	return strings.Join(missing, ", ") + " on " + table, nil
 }
 
 // largeWriteRows makes an empty table grow to 12 MiB, with InnoDB's reserves. By default, other

@@ -97,6 +97,8 @@ type MySQL interface {
 	ReadSemiSync(context.Context) (map[string]string, error)
 	// IsWatched reports whether the pool's connections come from innodb.Watch.
 	IsWatched(context.Context) bool
+	// MissingProbeGrant returns the grant that the role needs to test for a full disk, or "".
+	MissingProbeGrant(context.Context) (string, error)
 }
 
 // SQLite has the question that only SQLite answers.
