@@ -12,6 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/parts"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/pgcatalog"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/replication"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 )
 
@@ -225,7 +226,7 @@ func (c Checker) checkProbeGrant(ctx context.Context) {
 	}
 }
 
-// Replication warns if the service can act on a commit that the server's replica lacks.
+// Replication checks that the service can wait until the server's replica has a commit.
 func (c Checker) Replication(ctx context.Context) {
 	if store := c.Store.MySQL; store != nil {
 		c.checkSemiSync(ctx, store)
@@ -236,9 +237,7 @@ func (c Checker) Replication(ctx context.Context) {
 	case err != nil:
 		c.Warn("replication", err.Error())
 	case isRevoked:
-		c.Warn("replication", "the role may not call pg_logical_emit_message, so a crash or a "+
-			"failover can undo a commit whose event was published or acknowledged; grant EXECUTE "+
-			"on that function")
+		c.Report("replication", replication.ErrDenied.Error())
 	}
 }
 

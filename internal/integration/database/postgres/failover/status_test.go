@@ -39,28 +39,55 @@ func TestStatusAndVerifySayThatCommitsWait(t *testing.T) {
 	}
 }
 
-func TestRevokedWaitStopsNoWorkAndIsReported(t *testing.T) {
+// revokeFunction takes a function of the server away from every role.
+func (w *world) revokeFunction(name string) {
+	w.exec(`DO $$ BEGIN EXECUTE (SELECT string_agg(
+			format('REVOKE ALL ON FUNCTION %s FROM PUBLIC', oid::regprocedure), ';')
+		FROM pg_proc WHERE proname = '` + name + `'); END $$`)
+}
+
+func TestRoleWithoutLogicalMessagesWaitsForTheStandby(t *testing.T) {
+	t.Parallel()
+	for name, d := range drivers {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, d.fixture)
+			w.revokeFunction(barrierWrite)
+			writer, reader := d.connect(t, w.db.URL), d.connect(t, w.serviceRole())
+			job := uuid.New()
+			must(t, writer.enqueueJob(t.Context(), job))
+
+			for _, act := range []func(context.Context) error{
+				reliances["a duplicate"](t, writer, reader),
+				func(ctx context.Context) error { return reader.enqueueJob(ctx, job) },
+			} {
+				must(t, act(t.Context()))
+				w.checkWaits(act, 0)
+			}
+			if got := w.count("pg_largeobject_metadata"); got != 0 {
+				t.Errorf("got %d large objects, want none", got)
+			}
+		})
+	}
+}
+
+func TestRoleThatCannotWaitIsRefusedOnlyIfCommitsShowEarly(t *testing.T) {
 	t.Parallel()
 	d := drivers["pgx"]
 	w := newWorld(t, d.fixture)
-	w.exec(`CREATE ROLE service; GRANT ALL ON ALL TABLES IN SCHEMA public TO service;
-		GRANT ALL ON ALL SEQUENCES IN SCHEMA public TO service;
-		REVOKE ALL ON ALL FUNCTIONS IN SCHEMA pg_catalog FROM service;
-		DO $$ BEGIN EXECUTE (SELECT string_agg(
-				format('REVOKE ALL ON FUNCTION %s FROM PUBLIC', oid::regprocedure), ';')
-			FROM pg_proc WHERE proname = 'pg_logical_emit_message'); END $$`)
-	url := w.db.URL + "&role=service"
-	act := reliances["a replayed response"](t, d.connect(t, url), d.connect(t, url))
-	const warning = "WARNING  replication: the role may not call pg_logical_emit_message"
-	if out := w.command(url, "verify"); strings.Contains(out, warning) {
-		t.Errorf("without synchronous commits, verify prints:\n%s", out)
-	}
+	w.revokeFunction(barrierWrite)
+	w.revokeFunction("lo_create")
+	url := w.serviceRole()
+	const problem = "PROBLEM  replication: the role cannot wait"
 
-	standby, err := w.server.StartStandby(t.Context(), true)
-	must(t, err)
-	t.Cleanup(func() { _ = standby.Stop() })
-	eventually.Succeeds(t, func() error { return act(t.Context()) }) // the server has restarted
-	eventually.True(t, "verify warns", func() bool {
-		return strings.Contains(w.command(url, "verify"), warning)
-	})
+	for setting, isRefused := range map[string]bool{"on": false, "off": true} {
+		url := url + "&synchronous_commit=" + setting
+		act := reliances["a replayed response"](t, d.connect(t, w.db.URL), d.connect(t, url))
+		if err := act(t.Context()); errors.Is(err, replication.ErrDenied) != isRefused {
+			t.Errorf("with synchronous_commit %s: got the error %v", setting, err)
+		}
+		if out := w.command(url, "verify"); strings.Contains(out, problem) != isRefused {
+			t.Errorf("with synchronous_commit %s, verify prints:\n%s", setting, out)
+		}
+	}
 }

@@ -41,17 +41,10 @@ func ReadStandby(ctx context.Context, store eventstore.Postgres) (Standby, error
 	return rows[0], nil
 }
 
-// revokedBarrierQuery has a row if a replication.Barrier needs its write, and cannot make it.
-const revokedBarrierQuery = `SELECT proname FROM pg_catalog.pg_proc
-	WHERE proname = 'pg_logical_emit_message' AND proargtypes[2] = 'text'::regtype
-		AND NOT has_function_privilege(oid, 'EXECUTE') AND (` + replication.HasStandby + `
-			OR EXISTS (SELECT FROM pg_catalog.pg_settings
-				WHERE name = 'synchronous_commit' AND reset_val = 'off'))`
-
 // IsBarrierRevoked reports whether the server can show a commit before it is durable, but the
-// session's role may not call the function with which the runtime waits for such a commit.
+// session's role may call no function with which the runtime waits for such a commit.
 func IsBarrierRevoked(ctx context.Context, store eventstore.Postgres) (bool, error) {
-	return hasRow(ctx, store, revokedBarrierQuery)
+	return hasRow(ctx, store, "SELECT WHERE "+replication.IsDenied)
 }
 
 // hasRow reports false unless store is a Store.

@@ -13,6 +13,10 @@
 // message, although some plug-ins send an empty transaction, as for any write that they filter.
 // Without a synchronous standby, the write is left out if the whole log is already on the disk.
 //
+// If an administrator has revoked that function, the write creates an empty large object instead,
+// which every role may also do by default. If that is revoked too, a wait fails on a server that
+// has a synchronous standby or commits asynchronously.
+//
 // An operator can change synchronous_standby_names at any time, so every wait also reads that
 // setting, in the same round trip.
 //
@@ -47,25 +51,52 @@ import (
 // HasStandby is an SQL condition which holds if the server names a synchronous standby.
 const HasStandby = "(pg_catalog.current_setting('synchronous_standby_names') <> '')"
 
-// mayWrite is an SQL condition which holds if the session can make the barrier's write. If an
-// administrator has revoked the function, the service works without this protection, and the
-// verify command warns of that. PostgreSQL 17 gave the function a fourth parameter.
-const mayWrite = `(NOT pg_catalog.pg_is_in_recovery() AND pg_catalog.has_function_privilege(
-	'pg_catalog.pg_logical_emit_message(bool, text, text' ||
+// A write gives its subtransaction an id and a record in the log. Both members are SQL.
+type write struct{ call, isAllowed string }
+
+// writes lists the barrier's writes, best first. The rollback of a large object leaves dead rows in
+// the catalogue. PostgreSQL 17 gave pg_logical_emit_message a fourth parameter.
+var writes = [...]write{
+	{"pg_catalog.pg_logical_emit_message(true, 'outboxgen', '')",
+		mayCall(`'pg_catalog.pg_logical_emit_message(bool, text, text' ||
 		CASE WHEN pg_catalog.current_setting('server_version_num')::int >= 170000
-			THEN ', bool)' ELSE ')' END,
-	'EXECUTE'))`
+			THEN ', bool)' ELSE ')' END`)},
+	{"pg_catalog.lo_create(0)", mayCall("'pg_catalog.lo_create(oid)'") +
+		" AND pg_catalog.current_setting('transaction_read_only') = 'off'"},
+}
+
+func mayCall(function string) string {
+	return isPrimary + " AND pg_catalog.has_function_privilege(" + function + ", 'EXECUTE')"
+}
+
+const (
+	isPrimary = "NOT pg_catalog.pg_is_in_recovery()"
+	// needsWrite is an SQL condition which holds if the server's settings are known to show commits
+	// too early. On other servers, a single transaction can still choose an asynchronous commit.
+	needsWrite = "(" + isPrimary + " AND (" + HasStandby +
+		" OR pg_catalog.current_setting('synchronous_commit') = 'off'))"
+)
+
+// IsDenied is an SQL condition which holds if the session needs a write, and may make none.
+var IsDenied = needsWrite +
+	" AND NOT (" + writes[0].isAllowed + " OR " + writes[1].isAllowed + ")"
+
+// ErrDenied is the error of a wait for which IsDenied holds.
+var ErrDenied = errors.New("the role cannot wait until a commit is durable; " +
+	"grant it EXECUTE on the function pg_logical_emit_message")
 
 // describeServer is an SQL expression for the text of an answer. The start time identifies the
 // server.
-const describeServer = "pg_catalog.concat_ws(' ', " + HasStandby + ", " + mayWrite + `,
-	extract(epoch FROM pg_catalog.pg_postmaster_start_time()))`
+var describeServer = "pg_catalog.concat_ws(' ', " + strings.Join([]string{
+	HasStandby, needsWrite, writes[0].isAllowed, writes[1].isAllowed,
+	"extract(epoch FROM pg_catalog.pg_postmaster_start_time())",
+}, ", ") + ")"
 
-// writeIf returns statements that make the commit of their transaction flush and replicate the log,
+// when returns statements that make the commit of their transaction flush and replicate the log,
 // if a condition holds. They are plain SQL, because a role may lack the right to use PL/pgSQL.
-func writeIf(condition string) string {
+func (w write) when(condition string) string {
 	return `SAVEPOINT outboxgen_barrier;
-SELECT pg_catalog.pg_logical_emit_message(true, 'outboxgen', '') WHERE ` + condition + `;
+SELECT ` + w.call + ` WHERE ` + condition + `;
 ROLLBACK TO outboxgen_barrier;
 RELEASE outboxgen_barrier`
 }
@@ -103,23 +134,33 @@ var errServerChanges = errors.New("connections lead to several database servers"
 
 // answer is what a server has said about itself.
 type answer struct {
-	text                 string // of describeServer
-	server               string
-	hasStandby, mayWrite bool
-	refusals             int // how many of flushConditions the server has refused
+	text                   string // of describeServer
+	server                 string
+	hasStandby, needsWrite bool
+	isAllowed              [len(writes)]bool
+	refusals               int // how many forms of the write the server has refused
 }
 
-// condition returns the condition of the barrier's write, or false if there is no write.
-func (a answer) condition() (string, bool) {
-	switch {
-	case !a.mayWrite:
-		return "", false
-	case a.hasStandby:
-		return "true", true
-	case a.refusals < len(flushConditions):
-		return flushConditions[a.refusals], true
+// statements returns the first form of the write that the server has not refused, or "".
+func (a answer) statements() string {
+	conditions := flushConditions
+	if a.hasStandby {
+		conditions = []string{"true"}
 	}
-	return "", false
+
+	skipped := 0
+	for i, w := range writes {
+		for _, condition := range conditions {
+			if !a.isAllowed[i] {
+				break
+			}
+			if skipped == a.refusals {
+				return w.when(condition)
+			}
+			skipped++
+		}
+	}
+	return ""
 }
 
 // Barrier waits for the disk and the standby of one store. It is safe for concurrent use. A nil
@@ -181,7 +222,7 @@ func (b *Barrier) Wait(ctx context.Context) (err error) {
 	}
 
 	known := b.lastAnswer()
-	for range maxTries + len(flushConditions) {
+	for range maxTries + len(writes)*len(flushConditions) {
 		if isConfirmed, err := b.confirm(ctx, known); isConfirmed || err != nil {
 			return err
 		}
@@ -189,22 +230,26 @@ func (b *Barrier) Wait(ctx context.Context) (err error) {
 		if known, err = b.ask(ctx); err != nil {
 			return err
 		}
-		if _, writes := known.condition(); !writes {
-			return nil
+		if known.statements() != "" {
+			continue
 		}
+		if known.needsWrite {
+			return ErrDenied
+		}
+		return nil
 	}
 	return errServerChanges
 }
 
 // confirm commits the write that suits an answer, and reports whether the answer still holds.
 func (b *Barrier) confirm(ctx context.Context, known answer) (isConfirmed bool, _ error) {
-	condition, writes := known.condition()
-	if !writes {
+	statements := known.statements()
+	if statements == "" {
 		return false, nil
 	}
 
 	rows, err := b.driver.Exec(ctx, strings.Join([]string{
-		"BEGIN", showWarnings, RaiseIfWeak, writeIf(condition), "COMMIT",
+		"BEGIN", showWarnings, RaiseIfWeak, statements, "COMMIT",
 		"SELECT WHERE " + describeServer + " = '" + strings.ReplaceAll(known.text, "'", "''") + "'",
 	}, ";\n"))
 	// Some drivers answer the end of a context by cancelling the wait, and then report success.
@@ -245,12 +290,22 @@ func (b *Barrier) WaitAtCommit(ctx context.Context, tx any) error {
 	if b == nil {
 		return nil
 	}
-	rows, err := b.driver.ExecIn(ctx, tx, "SELECT WHERE "+HasStandby+" AND "+mayWrite)
-	if rows > 0 {
-		_, err = b.driver.ExecIn(ctx, tx, writeIf("true"))
+	rows, err := b.driver.ExecIn(ctx, tx, chooseWrite)
+	switch {
+	case err != nil || rows == 0:
+		return err
+	case rows > int64(len(writes)):
+		return ErrDenied
 	}
+	_, err = b.driver.ExecIn(ctx, tx, writes[rows-1].when("true"))
 	return err
 }
+
+// chooseWrite has no rows unless the server has a standby. The number of its rows is then that of
+// the first write that the session may make, or a greater one. Driver.ExecIn only counts rows.
+var chooseWrite = "SELECT FROM pg_catalog.generate_series(1, CASE WHEN " + writes[0].isAllowed +
+	" THEN 1 WHEN " + writes[1].isAllowed + " THEN 2 ELSE 3 END) WHERE " + HasStandby +
+	" AND " + isPrimary
 
 // Changes counts the first answer, and each one that came from another server than the last.
 func (b *Barrier) Changes() int64 { return b.changes.Load() }
@@ -261,7 +316,7 @@ func (b *Barrier) WasSynchronous() bool {
 		return false
 	}
 	last := b.lastAnswer()
-	return last.hasStandby && last.mayWrite
+	return last.hasStandby && last.needsWrite
 }
 
 // Refresh updates the result of WasSynchronous. It does not wait for the standby.
@@ -279,7 +334,7 @@ func (b *Barrier) lastAnswer() answer {
 	return b.last
 }
 
-// noteRefusal makes later waits use the next of flushConditions.
+// noteRefusal makes later waits use the next form of the write.
 func (b *Barrier) noteRefusal(known answer) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -294,12 +349,16 @@ func (b *Barrier) ask(ctx context.Context) (answer, error) {
 	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return answer{}, err
 	}
-	standby, rest, _ := strings.Cut(text, " ")
-	writes, server, _ := strings.Cut(rest, " ")
+	found := answer{text: text}
+	_, err = fmt.Sscan(text, &found.hasStandby, &found.needsWrite,
+		&found.isAllowed[0], &found.isAllowed[1], &found.server)
+	if err != nil {
+		return answer{}, fmt.Errorf("read the server's description %q: %w", text, err)
+	}
 
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.last.server != server {
+	if b.last.server != found.server {
 		// The former primary may still answer reads, which no wait on this server would cover.
 		if b.last.server != "" {
 			b.driver.Reset()
@@ -307,9 +366,7 @@ func (b *Barrier) ask(ctx context.Context) (answer, error) {
 		b.changes.Add(1)
 	}
 	if b.last.text != text {
-		b.last = answer{
-			text: text, server: server, hasStandby: standby == "t", mayWrite: writes == "t",
-		}
+		b.last = found
 	}
 	return b.last, nil
 }

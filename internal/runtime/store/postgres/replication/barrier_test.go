@@ -59,11 +59,12 @@ func TestWaitTakesOneRoundTripUnlessTheAnswerHasChanged(t *testing.T) {
 		answer, refuses string
 		trips, writes   int
 	}{
-		{"f t 1", "", 2, 1}, {"f t 1", "", 1, 1},
-		{"t t 1", "", 3, 2}, {"t t 1", "", 1, 1}, // a standby is named
-		{"t f 1", "", 2, 1}, {"t f 1", "", 1, 0}, // the function is revoked
-		{"f t 2", "flush_lsn", 4, 1}, {"f t 2", "flush_lsn", 1, 1},
-		{"f t 2", "emit_message", 2, 0}, {"f t 2", "emit_message", 1, 0},
+		{"f f t t 1", "", 2, 1}, {"f f t t 1", "", 1, 1},
+		{"t t t t 1", "", 3, 2}, {"t t t t 1", "", 1, 1}, // a standby is named
+		{"t t f t 1", "", 3, 2}, {"t t f t 1", "emit_message", 1, 1}, // the function is revoked
+		{"f f f f 1", "", 2, 1}, {"f f f f 1", "", 1, 0}, // no write is needed or allowed
+		{"f f t t 2", "flush_lsn", 4, 1}, {"f f t t 2", "flush_lsn", 1, 1},
+		{"f f t t 2", "emit_message", 3, 1}, {"f f t t 2", "emit_message", 1, 1},
 	} {
 		*s = server{answer: step.answer, refuses: step.refuses}
 		if err := b.Wait(t.Context()); err != nil {
@@ -76,7 +77,7 @@ func TestWaitTakesOneRoundTripUnlessTheAnswerHasChanged(t *testing.T) {
 }
 
 func TestReadWithoutRowsCostsNothing(t *testing.T) {
-	s := &server{answer: "t t 1"}
+	s := &server{answer: "t t t t 1"}
 	err := NewBarrier(s).Read(t.Context(), func() (bool, error) { return false, nil })
 	if err != nil || s.trips != 0 {
 		t.Errorf("got %d round trips and the error %v, want neither", s.trips, err)
@@ -85,12 +86,15 @@ func TestReadWithoutRowsCostsNothing(t *testing.T) {
 
 // The new primary has no standby, so it answers at once although it may lack the rows.
 func TestReadIsRepeatedAfterAFailover(t *testing.T) {
-	s := &server{answer: "t t 1"}
+	s := &server{answer: "t t t t 1"}
 	b := NewBarrier(s)
 	for _, step := range []struct {
 		name, answer string
 		reads        int
-	}{{"first use", "t t 1", 2}, {"same server", "t t 1", 1}, {"failover", "f t 2", 2}} {
+	}{
+		{"first use", "t t t t 1", 2}, {"same server", "t t t t 1", 1},
+		{"failover", "f f t t 2", 2},
+	} {
 		reads, err := countReads(t, b, func() { s.answer = step.answer })
 		if err != nil || reads != step.reads {
 			t.Errorf("%s: got %d reads and the error %v, want %d",
@@ -103,13 +107,18 @@ func TestReadIsRepeatedAfterAFailover(t *testing.T) {
 }
 
 func TestReadFailsWithoutProof(t *testing.T) {
-	s := &server{answer: "f t 1"}
+	s := &server{answer: "f f t t 1"}
 	_, err := countReads(t, NewBarrier(s), func() { s.answer += "1" })
 	if err != errServerChanges {
 		t.Errorf("with changing servers: got %v, want %v", err, errServerChanges)
 	}
 
-	s = &server{answer: "t t 1", failure: errors.New("cancelled")}
+	s = &server{answer: "f t f f 1"}
+	if _, err := countReads(t, NewBarrier(s), func() {}); err != ErrDenied {
+		t.Errorf("without the rights to write: got %v, want %v", err, ErrDenied)
+	}
+
+	s = &server{answer: "t t t t 1", failure: errors.New("cancelled")}
 	if _, err := countReads(t, NewBarrier(s), func() {}); !errors.Is(err, ErrNotConfirmed) {
 		t.Errorf("after a failed wait: got %v, want %v", err, ErrNotConfirmed)
 	}
