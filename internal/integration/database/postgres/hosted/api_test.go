@@ -162,7 +162,7 @@ func (idleWorker) RunChoreWriteV1(context.Context, pgsql.ChoreWriteTx, pgsql.Cho
 	return nil
 }
 
-func TestServiceWithoutARelayClosesOrRefusesTheTables(t *testing.T) {
+func TestServiceWithoutARelayRefusesAnExposureAndChangesNothing(t *testing.T) {
 	t.Parallel()
 	db, _ := withPublicAPI(t, "postgres")
 	exec(t, db, fixtures.Schema("postgresql/databasesql")+"GRANT SELECT ON outbox_dead TO PUBLIC")
@@ -173,7 +173,34 @@ func TestServiceWithoutARelayClosesOrRefusesTheTables(t *testing.T) {
 	if !errors.Is(err, outbox.ErrUnusable) || !strings.Contains(err.Error(), "FROM PUBLIC") {
 		t.Errorf("got %v, want a refusal with its remedy", err)
 	}
-	if rowsAs(t, db, "anon", "SELECT FROM idempotency_key UNION ALL SELECT") != 0 {
-		t.Error("anon can still read the idempotency keys")
+	if rowsAs(t, db, "anon", "SELECT FROM idempotency_key UNION ALL SELECT") != 1 {
+		t.Error("anon has lost a right, on which a running service may depend")
+	}
+}
+
+// Such a restore leaves PostgreSQL's default, by which every role may call every function.
+func TestRelayStartsAfterARestoreWithoutPrivileges(t *testing.T) {
+	t.Parallel()
+	db, _ := withPublicAPI(t, "postgres")
+	exec(t, db, fixtures.Schema("postgresql/databasesql")+
+		"GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA public TO PUBLIC")
+	must(t, join(t, pgsql.NewStore(db)))
+
+	const callable = `SELECT FROM pg_proc WHERE prosecdef AND has_function_privilege(oid, 'EXECUTE')
+		AND pronamespace = 'public'::regnamespace`
+	if n := rowsAs(t, db, "anon", callable); n != 0 {
+		t.Errorf("anon may call %d functions that run with their owner's rights", n)
+	}
+}
+
+func TestOwnerThatServesAPublicAPIKeepsItsRights(t *testing.T) {
+	t.Parallel()
+	db, _ := withPublicAPI(t, "postgres")
+	exec(t, db, fixtures.Schema("postgresql/databasesql")+"ALTER TABLE outbox_dead OWNER TO anon")
+	if err := join(t, pgsql.NewStore(db)); !errors.Is(err, outbox.ErrUnusable) {
+		t.Errorf("got %v, want a refusal", err)
+	}
+	if rowsAs(t, db, "anon", "SELECT FROM outbox_dead UNION ALL SELECT") != 1 {
+		t.Error("the owner can no longer read its table")
 	}
 }

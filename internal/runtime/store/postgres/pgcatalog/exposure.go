@@ -23,7 +23,7 @@ type exposure struct {
 
 	Policy      string // the name of the policy that the role needs on the table, if it is missing
 	RowSecurity bool   // the table already has row-level security
-	Owned       bool   // the session's role may change the object's rights
+	Owned       bool   // the session's role may change the object's rights, and Role may not
 }
 
 // The roles have the usual names, or are among those that PostgREST's login role can assume. Of
@@ -72,7 +72,8 @@ const exposureQuery = `
 	)
 	SELECT quote_ident(api.rolname) AS role, o.kind, o.name AS object, held.excess, held.public,
 		CASE WHEN held.enqueues AND NOT guard.guarded THEN quote_ident(policy.name) END AS policy,
-		o.secured AS rowsecurity, pg_has_role(o.owner, 'USAGE') AS owned
+		o.secured AS rowsecurity,
+		pg_has_role(o.owner, 'USAGE') AND NOT pg_has_role(api.oid, o.owner, 'USAGE') AS owned
 	FROM api, object o,
 		LATERAL (SELECT ('outboxgen_api_' || api.rolname)::name) AS policy (name),
 		LATERAL (SELECT o.secured AND EXISTS (SELECT FROM pg_catalog.pg_policy
@@ -108,15 +109,28 @@ const (
 	mayAddRows = isNotAPIRequest + " OR pg_trigger_depth() > 0"
 )
 
-// statements returns the SQL that ends the exposure, unless the role has its privileges from PUBLIC
-// or another role. The statements can be repeated, because several replicas may run them.
-func (e exposure) statements() (all []string) {
-	if e.Excess != "" {
-		all = append(all,
-			fmt.Sprintf("REVOKE %s ON %s %s FROM %s CASCADE", e.Excess, e.Kind, e.Object, e.Role))
+// revocations returns the SQL that takes the excess away, unless the role has it from another role,
+// or on a table from PUBLIC, on which the service's own roles may rely. A function returns to the
+// state of the migrations, which a restore without privileges loses.
+//
+// Like those of policies, the statements can be repeated, because several replicas may run them.
+func (e exposure) revocations() []string {
+	if e.Excess == "" {
+		return nil
 	}
+	roles := e.Role
+	if e.Kind == "FUNCTION" && e.Public != "" {
+		roles += ", PUBLIC"
+	}
+	return []string{
+		fmt.Sprintf("REVOKE %s ON %s %s FROM %s CASCADE", e.Excess, e.Kind, e.Object, roles),
+	}
+}
+
+// policies returns the SQL that keeps the API's requests from using the privileges for enqueueing.
+func (e exposure) policies() (all []string) {
 	if e.Policy == "" {
-		return all
+		return nil
 	}
 
 	setPolicy := func(name, definition string) {
@@ -132,8 +146,9 @@ func (e exposure) statements() (all []string) {
 	return all
 }
 
-// Protect takes the store's objects away from the roles of a public API. It returns the error of
-// CheckExposure if the session's role cannot do that. It does nothing unless store is a Store.
+// Protect takes the store's objects away from the roles of a public API. If the session's role
+// cannot end every exposure, Protect changes nothing, because a running service may depend on those
+// roles, and returns the error of CheckExposure. It does nothing unless store is a Store.
 //
 // This is not a migration, because default privileges also expose every table and partition that is
 // created later, and because a role can appear at any time.
@@ -142,25 +157,58 @@ func Protect(ctx context.Context, store eventstore.Postgres) error {
 	if err != nil || len(found) == 0 {
 		return err
 	}
+	if slices.ContainsFunc(found, func(e exposure) bool { return !e.Owned }) {
+		return refusal(found)
+	}
 
-	owned := map[string][]string{}
+	var revocations []string
+	policies := map[string][]string{}
 	for _, e := range found {
-		if e.Owned {
-			owned[e.Object] = append(owned[e.Object], e.statements()...)
+		revocations = append(revocations, e.revocations()...)
+		if e.Policy != "" {
+			policies[e.Object] = append(policies[e.Object], e.policies()...)
 		}
 	}
-	// Each object has its own transaction, so that its lock cannot deadlock with a producer. The
-	// advisory lock is needed because concurrent changes to one object's rights fail.
-	for object, statements := range owned {
-		block := "BEGIN SET LOCAL lock_timeout = '2s'; " +
-			"PERFORM pg_advisory_xact_lock(hashtextextended('outboxgen protect', 0)); " +
-			strings.Join(statements, "; ") + "; END"
-		_, err := store.QuerySchema(ctx, "DO "+handlertx.Literal(block))
-		if err != nil && !errors.Is(err, sql.ErrNoRows) {
-			return fmt.Errorf("close %s to the roles of a public API: %w", object, err)
+
+	// REVOKE locks no table, so one transaction can try all of them.
+	err = changeRights(ctx, store, append(revocations, raiseIfExcessRemains(store)))
+	if handlertx.SQLState(err) == excessRemains {
+		return CheckExposure(ctx, store)
+	} else if err != nil {
+		return fmt.Errorf("revoke the rights of the roles of a public API: %w", err)
+	}
+
+	// Each table has its own transaction, so that its lock cannot deadlock with a producer.
+	for table, statements := range policies {
+		if err := changeRights(ctx, store, statements); err != nil {
+			return fmt.Errorf("close %s to the roles of a public API: %w", table, err)
 		}
 	}
 	return CheckExposure(ctx, store)
+}
+
+// excessRemains is the SQLSTATE of raiseIfExcessRemains. The server itself does not use its class.
+const excessRemains = "OG001"
+
+// raiseIfExcessRemains returns a statement of PL/pgSQL that fails if a role still has an excess.
+func raiseIfExcessRemains(store eventstore.Postgres) string {
+	tables, functions := namesOf(store)
+	return "IF EXISTS (" + withOwn(handlertx.Literal(tables), handlertx.Literal(functions)) +
+		" SELECT FROM (" + exposureQuery + ") AS r WHERE r.excess IS NOT NULL) THEN " +
+		"RAISE 'a public API would keep its rights' USING ERRCODE = '" + excessRemains + "'; END IF"
+}
+
+// changeRights runs statements of PL/pgSQL in one transaction. The advisory lock is needed because
+// concurrent changes to one object's rights fail.
+func changeRights(ctx context.Context, store eventstore.Postgres, statements []string) error {
+	block := "BEGIN SET LOCAL lock_timeout = '2s'; " +
+		"PERFORM pg_advisory_xact_lock(hashtextextended('outboxgen protect', 0)); " +
+		strings.Join(statements, "; ") + "; END"
+	_, err := store.QuerySchema(ctx, "DO "+handlertx.Literal(block))
+	if errors.Is(err, sql.ErrNoRows) {
+		return nil
+	}
+	return err
 }
 
 // CheckExposure returns an error that wraps eventstore.ErrUnusable, and gives the remedy, if a role
@@ -170,19 +218,23 @@ func CheckExposure(ctx context.Context, store eventstore.Postgres) error {
 	if err != nil || len(found) == 0 {
 		return err
 	}
+	return refusal(found)
+}
 
+func refusal(found []exposure) error {
 	var roles, remedy []string
 	for _, e := range found {
 		roles = append(roles, e.Role)
-		remedy = append(remedy, e.statements()...)
-		if e.Public != "" {
+		remedy = slices.Concat(remedy, e.revocations(), e.policies())
+		if e.Public != "" && e.Kind != "FUNCTION" {
 			remedy = append(remedy,
 				fmt.Sprintf("REVOKE %s ON %s %s FROM PUBLIC", e.Public, e.Kind, e.Object))
 		}
 	}
 	slices.Sort(roles)
 	return fmt.Errorf("%w: a public API can read or change the tables as the role %s; that role "+
-		"must not be a member of a role with such rights, and the tables' owner must run: %s",
+		"must not own them or be a member of a role with such rights, and the tables' owner "+
+		"must run: %s",
 		eventstore.ErrUnusable, strings.Join(slices.Compact(roles), " or "),
 		strings.Join(remedy, "; "))
 }

@@ -12,18 +12,14 @@ import (
 )
 
 // list returns the rows of a query, in which "own" has the oid of each of the store's tables, and
-// "own_function" that of each of its functions.
+// "own_function" the oid and the name of each of its functions. A missing one has no oid.
 func list[Row any](
 	ctx context.Context, store eventstore.Postgres, query string,
 ) (rows []Row, _ error) {
-	tables, _ := json.Marshal(store.SchemaTables()) // cannot fail on strings
-	functions, _ := json.Marshal(store.SchemaFunctions())
-	text, err := store.QuerySchema(ctx, `WITH own AS (
-		SELECT to_regclass(name)::oid AS oid FROM json_array_elements_text($1::text::json) AS name
-		), own_function AS (
-		SELECT to_regproc(name)::oid AS oid FROM json_array_elements_text($2::text::json) AS name)
-		SELECT coalesce(json_agg(r), '[]')::text FROM (`+query+`) AS r`,
-		string(tables), string(functions))
+	tables, functions := namesOf(store)
+	text, err := store.QuerySchema(ctx,
+		withOwn("$1", "$2")+" SELECT coalesce(json_agg(r), '[]')::text FROM ("+query+") AS r",
+		tables, functions)
 	if err == nil {
 		err = json.Unmarshal([]byte(text), &rows)
 	}
@@ -31,6 +27,23 @@ func list[Row any](
 		return nil, fmt.Errorf("read the database's catalogue: %w", err)
 	}
 	return rows, nil
+}
+
+// namesOf returns the names of the store's tables and functions as JSON.
+func namesOf(store eventstore.Postgres) (tables, functions string) {
+	encode := func(names []string) string {
+		text, _ := json.Marshal(names) // cannot fail on strings
+		return string(text)
+	}
+	return encode(store.SchemaTables()), encode(store.SchemaFunctions())
+}
+
+// withOwn returns the WITH clause of list, given SQL expressions for the results of namesOf.
+func withOwn(tables, functions string) string {
+	return `WITH own AS (SELECT to_regclass(name)::oid AS oid
+			FROM json_array_elements_text(` + tables + `::text::json) AS name
+		), own_function AS (SELECT to_regproc(qualified)::oid AS oid, qualified
+			FROM json_array_elements_text(` + functions + `::text::json) AS qualified)`
 }
 
 // CheckServer returns an error that wraps eventstore.ErrUnusable if version, the result of the SQL
