@@ -176,13 +176,13 @@ func (c Checker) Indexes(ctx context.Context, reported []string) {
 	c.Warn("indexes", slices.DeleteFunc(missing, isReported)...)
 }
 
-// Triggers reports the store's triggers that have been turned off, for all sessions or for some.
+// Triggers reports the store's triggers that are missing, changed or turned off.
 func (c Checker) Triggers(ctx context.Context) {
-	disabled, err := pgcatalog.DisabledTriggers(ctx, c.Store.Postgres)
+	faulty, err := pgcatalog.FaultyTriggers(ctx, c.Store.Postgres)
 	if err != nil {
 		c.Warn("triggers", err.Error())
 	}
-	for _, t := range disabled {
+	for _, t := range faulty {
 		c.Report("triggers", t.Problem())
 	}
 }
