@@ -142,20 +142,52 @@ func applyChanges(conn, first, now *pgx.ConnConfig) {
 	if len(was) == 0 || len(is) == 0 {
 		return
 	}
-	sameChain := func(a, b tls.Certificate) bool {
-		return reflect.DeepEqual(a.Certificate, b.Certificate)
+	if now.ConnString() != first.ConnString() {
+		useCertificateFiles(conn, now)
 	}
 	for _, config := range tlsConfigs(conn) {
-		// Recent versions of pgx leave Certificates empty, and read the files themselves.
-		if !slices.EqualFunc(was[0].Certificates, is[0].Certificates, sameChain) {
-			config.Certificates = is[0].Certificates
-		}
 		if is[0].RootCAs == nil || was[0].RootCAs.Equal(is[0].RootCAs) {
 			continue
 		}
 		config.RootCAs = is[0].RootCAs
 		if verify := is[0].VerifyPeerCertificate; verify != nil { // for sslmode=verify-ca
 			config.VerifyPeerCertificate = verify
+		}
+	}
+}
+
+// useCertificateFiles makes conn read its client certificate from the files that now names.
+//
+// pgx keeps those paths in a private field, under the address of each host's TLS settings. So this
+// takes a copy of now, and overwrites everything that is public with the values of conn. A
+// certificate that the program has set still takes precedence.
+func useCertificateFiles(conn, now *pgx.ConnConfig) {
+	renewed := now.Copy()
+	known := tlsConfigs(renewed)
+	readdress := func(own *tls.Config) *tls.Config {
+		if own == nil || len(known) == 0 {
+			return own
+		}
+		next := known[0]
+		known = known[1:]
+		copyExported(next, own)
+		return next
+	}
+
+	conn.TLSConfig = readdress(conn.TLSConfig)
+	for _, fallback := range conn.Fallbacks {
+		fallback.TLSConfig = readdress(fallback.TLSConfig)
+	}
+	copyExported(&renewed.Config, &conn.Config)
+	conn.Config = renewed.Config
+}
+
+// copyExported copies the exported fields of a struct.
+func copyExported[T any](to, from *T) {
+	target := reflect.ValueOf(to).Elem()
+	for field, value := range reflect.ValueOf(from).Elem().Fields() {
+		if field.IsExported() {
+			target.FieldByIndex(field.Index).Set(value)
 		}
 	}
 }

@@ -170,7 +170,13 @@ func connector(
 }
 
 func TestNewConnectionsUseRotatedCertificates(t *testing.T) {
-	for _, mode := range []string{"verify-ca", "verify-full"} {
+	for _, c := range []struct {
+		driver, mode string
+		hasNewPaths  bool
+	}{
+		{"pgx", "verify-ca", false}, {"pgx", "verify-full", false}, {"pgx", "verify-ca", true},
+		{"pgx", "verify-full", true}, {"database/sql", "verify-full", true},
+	} {
 		old, next := certs.New(t), certs.New(t)
 		server, err := tls.Listen("tcp", "127.0.0.1:0", next.Server)
 		must(t, err)
@@ -185,13 +191,21 @@ func TestNewConnectionsUseRotatedCertificates(t *testing.T) {
 			_ = server.Close()
 			handshake <- err
 		}()
-		mount(t, "postgres://"+server.Addr().String()+"/db?sslnegotiation=direct&"+url.Values{
-			"sslmode": {mode}, "sslrootcert": {old.CA}, "sslcert": {old.Cert}, "sslkey": {old.Key},
-		}.Encode())
-		connect, _ := connector(t, "pgx", pglogin.Config{Variable: variable})
-		must(t, os.Rename(next.CA, old.CA))
-		must(t, os.Rename(next.Cert, old.Cert))
-		must(t, os.Rename(next.Key, old.Key))
+		urlWith := func(ca, cert, key string) string {
+			return "postgres://" + server.Addr().String() + "/db?sslnegotiation=direct&" +
+				url.Values{
+					"sslmode": {c.mode}, "sslrootcert": {ca}, "sslcert": {cert}, "sslkey": {key},
+				}.Encode()
+		}
+		replace := mount(t, urlWith(old.CA, old.Cert, old.Key))
+		connect, _ := connector(t, c.driver, pglogin.Config{Variable: variable})
+		if c.hasNewPaths {
+			replace(urlWith(next.CA, next.Cert, next.Key))
+		} else {
+			must(t, os.Rename(next.CA, old.CA))
+			must(t, os.Rename(next.Cert, old.Cert))
+			must(t, os.Rename(next.Key, old.Key))
+		}
 		_ = connect() // the server speaks only TLS
 		must(t, eventually.Receive(t, "the handshake", handshake))
 	}
