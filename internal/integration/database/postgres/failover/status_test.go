@@ -3,12 +3,14 @@
 package failover_test
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/postgres/replication"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 )
 

@@ -61,10 +61,10 @@ func TestWaitTakesOneRoundTripUnlessTheAnswerHasChanged(t *testing.T) {
 	}{
 		{"f f t t 1", "", 2, 1}, {"f f t t 1", "", 1, 1},
 		{"t t t t 1", "", 3, 2}, {"t t t t 1", "", 1, 1}, // a standby is named
-		{"t t f t 1", "", 3, 2}, {"t t f t 1", "emit_message", 1, 1}, // the function is revoked
+		{"t t f t 1", "", 3, 2}, {"t t f t 1", "message(true", 1, 1}, // the function is revoked
 		{"f f f f 1", "", 2, 1}, {"f f f f 1", "", 1, 0}, // no write is needed or allowed
 		{"f f t t 2", "flush_lsn", 4, 1}, {"f f t t 2", "flush_lsn", 1, 1},
-		{"f f t t 2", "emit_message", 3, 1}, {"f f t t 2", "emit_message", 1, 1},
+		{"f f t t 2", "message(true", 3, 1}, {"f f t t 2", "message(true", 1, 1},
 	} {
 		*s = server{answer: step.answer, refuses: step.refuses}
 		if err := b.Wait(t.Context()); err != nil {
