@@ -49,6 +49,8 @@ func TestAsynchronousCommitIsFlushedBeforeItsEventIsPublished(t *testing.T) {
 
 			w.checkFlush(d.connect(t, w.db.URL))
 			w.checkFlush(d.connect(t, w.db.URL+"&options=-crole%3Dblind"))
+			w.revokeFunction(barrierWrite)
+			w.checkFlush(d.connect(t, w.db.URL+"&options=-crole%3Dblind"))
 		})
 	}
 }
