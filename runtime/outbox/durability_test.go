@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/google/uuid"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/memstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -24,20 +28,24 @@ type brokerState struct {
 // lossyBroker is a publisher whose settings can change. It fails the test if it loses an event.
 type lossyBroker struct {
 	*refusingTopic
+	stop  func()
 	mu    sync.Mutex
 	state brokerState
 }
 
 func startLossy(t *testing.T, state brokerState) *lossyBroker {
-	b := &lossyBroker{
-		refusingTopic: &refusingTopic{t: t, store: memstore.New(16)}, state: state,
-	}
+	return startLossyOn(t, memstore.New(16), state)
+}
+
+func startLossyOn(t *testing.T, store *memstore.Store, state brokerState) *lossyBroker {
+	b := &lossyBroker{refusingTopic: &refusingTopic{t: t, store: store}, state: state}
 	config := outbox.Config{MaxAttempts: 1, Logger: slog.New(slog.DiscardHandler)}
 	var err error
 	if b.Relay, err = outbox.NewRelay(b.store, outbox.NewRouter(nil, b), config); err != nil {
 		t.Fatal(err)
 	}
-	servicetest.Go(t, b.Run)
+	stop := servicetest.Go(t, b.Run)
+	b.stop = func() { stop() }
 	return b
 }
 
@@ -89,10 +97,8 @@ func (b *lossyBroker) wantAfter(d time.Duration, published int) {
 
 func TestTopicIsHeldFromTheStartUntilItsBrokerCanKeepEvents(t *testing.T) {
 	for name, state := range map[string]brokerState{
-		"quick check":      {isLossy: true},
-		"slow check":       {isLossy: true, checkTakes: 8 * time.Second},
-		"unanswered check": {isLossy: true, checkTakes: time.Hour},
-		"failing check":    {isLossy: true, checkFails: true},
+		"quick check": {isLossy: true},
+		"slow check":  {isLossy: true, checkTakes: 8 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -151,4 +157,92 @@ func TestCheckThatStopsWorkingDoesNotStopASafeTopic(t *testing.T) {
 			b.wantAfter(3*time.Second, 5)
 		})
 	}
+}
+
+// brokenChecks are the ways in which a check gives no answer.
+var brokenChecks = map[string]brokerState{
+	"fails": {checkFails: true}, "hangs": {checkTakes: time.Hour},
+}
+
+func TestCheckThatHasNeverWorkedDoesNotStopATopic(t *testing.T) {
+	for name, state := range brokenChecks {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := startLossy(t, state)
+				b.enqueue("a", "a", "b")
+				b.wantAfter(15*time.Second, 3)
+
+				// After a few more checks, events no longer wait for one.
+				for range 10 {
+					b.enqueue("a")
+					time.Sleep(time.Minute)
+				}
+				b.enqueue("a")
+				b.wantAfter(900*time.Millisecond, 14)
+			})
+		})
+	}
+}
+
+func TestHoldOutlastsARestartWhileTheCheckIsBroken(t *testing.T) {
+	for name, broken := range brokenChecks {
+		broken.isLossy = true
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := startLossy(t, brokerState{isLossy: true})
+				b.enqueue("a")
+				b.wantAfter(time.Minute, 0)
+				b.set(broken)
+
+				// The relays stop at different points of their checks.
+				for i := range 20 {
+					b.wantAfter(time.Duration(i)*3*time.Second, 0)
+					b.stop()
+					b = startLossyOn(t, b.store, broken)
+				}
+				b.enqueue("b", "c", "d")
+				b.wantAfter(10*time.Minute, 0)
+
+				b.set(brokerState{})
+				b.wantAfter(time.Minute, 4)
+			})
+		})
+	}
+}
+
+func TestHoldOutlastsACrashWhileTheCheckFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := startLossy(t, brokerState{isLossy: true})
+		b.enqueue("a")
+		b.wantAfter(time.Minute, 0)
+		b.stop()
+
+		// This relay vanishes with the shards, so its successor counts an attempt in advance.
+		id := uuid.New()
+		_, joinErr := b.store.Join(t.Context(), eventstore.JoinParams{Relay: id, Lease: time.Second})
+		_, takeErr := b.store.Take(t.Context(), eventstore.TakeParams{Relay: id, Max: 16})
+		if err := errors.Join(joinErr, takeErr); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+
+		b = startLossyOn(t, b.store, brokerState{isLossy: true, checkFails: true})
+		b.wantAfter(10*time.Minute, 0)
+	})
+}
+
+func TestReplicaWhoseCheckFailsAdoptsAnothersHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first := startLossy(t, brokerState{isLossy: true})
+		first.enqueue("a")
+		first.wantAfter(time.Minute, 0)
+
+		second := startLossyOn(t, first.store, brokerState{isLossy: true, checkFails: true})
+		time.Sleep(time.Minute)
+		second.enqueue(strings.Fields("b c d e f g h i j k l m n o p")...)
+		second.wantAfter(5*time.Minute, 0)
+
+		first.stop()
+		second.wantAfter(5*time.Minute, 0)
+	})
 }

@@ -3,7 +3,6 @@ package outbox
 import (
 	"errors"
 
-	"github.com/outboxgen/outboxgen/internal/runtime/durability"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
@@ -14,6 +13,8 @@ func eventErrorClass(err error) eventstore.ErrorClass {
 		errors.Is(err, ErrHeld) && !errors.Is(err, relayed.ErrConsumerFailed)
 
 	switch {
+	case isHold(err):
+		return eventstore.ErrorNotDurable
 	case errors.As(err, new(*relayed.Blocked)):
 		return eventstore.ErrorBlocked
 	case relayed.PolicyOf(err).Blocks && !onlyWaits:
@@ -35,7 +36,7 @@ func topicErrorClass(err error) eventstore.ErrorClass {
 	switch {
 	case errors.Is(err, relayed.ErrDatabase):
 		return eventstore.ErrorDatabase
-	case errors.Is(err, durability.ErrHeld):
+	case isHold(err):
 		return eventstore.ErrorNotDurable
 	case eventstore.IsBrokerFull(err.Error()): // a consumer's error never makes an outage
 		return eventstore.ErrorFull

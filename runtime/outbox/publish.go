@@ -55,7 +55,7 @@ func (w worker) publishUnlessHeld(ctx context.Context, a *ledger.Attempt) []ledg
 	}
 
 	outcomes := a.NotTried()
-	if w.reading.Err() != nil { // the shutdown may have interrupted the check
+	if w.reading.Err() != nil && !isHold(err) { // the shutdown may have interrupted the check
 		return outcomes
 	}
 	for i := range outcomes {

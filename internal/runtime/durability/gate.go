@@ -2,11 +2,16 @@
 // lose them. A publisher only describes such settings; see outbox.DurabilityChecker.
 //
 // The relay treats a held topic as unreachable, so it uses no attempts, and each probe repeats the
-// check. A topic waits for its first answer. After that, a check that fails leaves the topic as it
-// was, and a slow check delays a safe topic by at most a second.
+// check. A check that fails or hangs changes nothing: a held topic stays held, and any other topic
+// is published to, even if it was never read. Trouble with a broker's administrative requests must
+// neither lose events nor stop them.
+//
+// A Gate has only its own process's answers. The relay restores the holds of earlier and other
+// processes from the errors of the held events.
 package durability
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,12 +25,14 @@ import (
 var ErrHeld = errors.New("events stay in the outbox, because the broker would lose them")
 
 const (
-	// safeFor is how long a topic is published to without another check.
-	safeFor = 30 * time.Second
-	// retryAfter separates the checks of a held topic, and the checks that fail.
+	// SafeFor is how long a topic is published to without another check.
+	SafeFor = 30 * time.Second
+	// retryAfter separates the checks of a held topic, and the first checks that fail.
 	retryAfter = time.Second
-	// maxDelay is how long a check may delay a topic that was safe at its previous check.
+	// maxDelay is how long any check but the first may delay a topic that is not held.
 	maxDelay = time.Second
+	// briefFailures is how many checks may fail in a row before they become rare, and delay nothing.
+	briefFailures = 3
 )
 
 // Check returns the settings with which the broker would lose a topic's events.
@@ -42,21 +49,35 @@ type Gate struct {
 }
 
 type topicState struct {
-	isKnown bool     // a check has been answered
-	risks   []string // in the last answer
-	failure error    // of the last check
-	expires time.Time
+	wasChecked bool      // a check has ended, with or without an answer
+	risks      []string  // in the last answer
+	answered   time.Time // when that answer came; zero if there was none
+	failure    error     // of the last check
+	failures   int       // in a row
+	expires    time.Time
 
 	running chan struct{} // closed when the running check ends; nil if there is none
 	began   time.Time     // of the running check
 }
 
-func (t *topicState) isSafe() bool { return t.isKnown && len(t.risks) == 0 }
+func (t *topicState) isHeld() bool { return len(t.risks) > 0 }
 
-// Admit returns nil if the topic's events may be published, and first checks the topic if that is
-// due. A topic is never admitted before its first answer. After that, a check that fails changes
-// nothing, so that trouble with a broker's administrative requests does not stop publishing.
-func (g *Gate) Admit(ctx context.Context, topic string, check Check) error {
+// Doubt describes a topic that is admitted without a recent answer. The zero value is no doubt.
+type Doubt struct {
+	// Err says why the topic has no recent answer.
+	Err error
+	// IsUnread is set if the topic has never had an answer.
+	IsUnread bool
+}
+
+var errSlow = errors.New("the check of the topic's settings has not ended")
+
+// failureNote separates the risks in the error of a held topic from the failure of its last check.
+const failureNote = "; the settings cannot be read again: "
+
+// Admit returns no error if the topic's events may be published, and first checks the topic if that
+// is due. If it also returns a Doubt, another process may know better; see Restore.
+func (g *Gate) Admit(ctx context.Context, topic string, check Check) (Doubt, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	t := g.stateOf(topic)
@@ -69,15 +90,40 @@ func (g *Gate) Admit(ctx context.Context, topic string, check Check) error {
 	}
 
 	switch {
-	case t.isSafe():
-		return nil
-	case t.isKnown:
-		return fmt.Errorf("%w: %s", ErrHeld, strings.Join(t.risks, "; "))
-	case t.failure != nil:
-		return t.failure
-	default:
-		return ctx.Err()
+	case t.isHeld():
+		return Doubt{}, t.heldError()
+	case !t.wasChecked: // the caller, or the one that began the check, is stopping
+		return Doubt{}, cmp.Or(ctx.Err(), errSlow)
+	case time.Since(t.answered) < 2*SafeFor:
+		return Doubt{}, nil
 	}
+	return Doubt{Err: cmp.Or(t.failure, errSlow), IsUnread: t.answered.IsZero()}, nil
+}
+
+func (t *topicState) heldError() error {
+	text := strings.Join(t.risks, "; ")
+	if t.failure != nil {
+		text += failureNote + t.failure.Error()
+	}
+	return fmt.Errorf("%w: %s", ErrHeld, text)
+}
+
+// Restore holds a topic until its next answer, given the text of an error that wrapped ErrHeld in
+// any process. It returns what Admit would, so nil if an answer has released the topic meanwhile.
+func (g *Gate) Restore(topic, heldError string) error {
+	_, risks, _ := strings.Cut(heldError, ErrHeld.Error()+": ")
+	risks, _, _ = strings.Cut(risks, failureNote)
+
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	t := g.stateOf(topic)
+	if !t.isHeld() && time.Since(t.answered) >= 2*SafeFor {
+		t.risks, t.expires = []string{risks}, time.Time{}
+	}
+	if t.isHeld() {
+		return t.heldError()
+	}
+	return nil
 }
 
 // Expire makes the next call of Admit check the topic. The relay calls it after an outage, from
@@ -85,7 +131,8 @@ func (g *Gate) Admit(ctx context.Context, topic string, check Check) error {
 func (g *Gate) Expire(topic string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.stateOf(topic).expires = time.Time{}
+	t := g.stateOf(topic)
+	t.expires, t.failures = time.Time{}, 0
 }
 
 // stateOf returns a topic's state. The caller holds mu.
@@ -102,7 +149,10 @@ func (g *Gate) stateOf(topic string) *topicState {
 // await releases mu while it waits for the running check.
 func (g *Gate) await(ctx context.Context, t *topicState) {
 	var overdue <-chan time.Time
-	if t.isSafe() {
+	if t.wasChecked && !t.isHeld() {
+		if t.failures >= briefFailures {
+			return
+		}
 		overdue = time.After(time.Until(t.began.Add(maxDelay)))
 	}
 	running := t.running
@@ -122,15 +172,8 @@ func (g *Gate) run(ctx context.Context, topic string, t *topicState, check Check
 
 	g.mu.Lock()
 	hasChanged := err == nil && !slices.Equal(risks, t.risks)
-	t.failure = err
-	if err == nil {
-		t.isKnown, t.risks = true, risks
-	}
-	switch {
-	case err == nil && t.isSafe():
-		t.expires = time.Now().Add(safeFor)
-	case t.isKnown:
-		t.expires = time.Now().Add(retryAfter)
+	if err == nil || ctx.Err() == nil { // an interrupted check has not failed
+		t.record(risks, err)
 	}
 	close(t.running)
 	t.running = nil
@@ -138,5 +181,22 @@ func (g *Gate) run(ctx context.Context, topic string, t *topicState, check Check
 
 	if hasChanged && g.OnChange != nil {
 		g.OnChange()
+	}
+}
+
+// record stores the result of a check, and sets the time of the next one.
+func (t *topicState) record(risks []string, err error) {
+	t.wasChecked, t.failure = true, err
+	if err == nil {
+		t.risks, t.answered, t.failures = risks, time.Now(), 0
+	} else {
+		t.failures++
+	}
+
+	mayRecoverSoon := err != nil && t.failures < briefFailures
+	if t.isHeld() || mayRecoverSoon {
+		t.expires = time.Now().Add(retryAfter)
+	} else {
+		t.expires = time.Now().Add(SafeFor)
 	}
 }

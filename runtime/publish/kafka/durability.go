@@ -3,7 +3,6 @@ package outboxkafka
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -31,15 +30,12 @@ func (p *publisher) CheckDurability(ctx context.Context, topic string) ([]string
 	switch {
 	case err == nil:
 		return orAccept(found.compaction()), nil
-	case isAny(err, []error{kerr.UnknownTopicOrPartition, kgo.ErrClientClosed}):
+	case isAny(err, []error{kerr.UnknownTopicOrPartition, kerr.InvalidTopicException}):
 		return nil, nil // the publish reports it
+	case isAny(err, undisclosed):
+		return nil, nil
 	}
-
-	err = fmt.Errorf("check topic %s: %w", topic, err)
-	if errors.As(err, new(*kerr.Error)) && !kerr.IsRetriable(err) && !isAny(err, unauthenticated) {
-		return nil, nil // the brokers have answered, but do not disclose the topic
-	}
-	return nil, fmt.Errorf("outboxkafka: %w", markCredentials(err))
+	return nil, fmt.Errorf("outboxkafka: check topic %s: %w", topic, markCredentials(err))
 }
 
 // CheckDurability implements outbox.DurabilityChecker. The relay leaves a held topic's events in

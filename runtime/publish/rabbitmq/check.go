@@ -48,7 +48,7 @@ func (t *Transport) checkTopic(
 		about.Problem("its exchange does not exist", "create it, or run setup")
 		return
 	}
-	err := c.declareExchange(topic)
+	err := c.declareExchange(ctx, topic)
 	if !t.config.AcceptLoss || !isTransient(err) {
 		about.Error(err)
 	}

@@ -1,8 +1,10 @@
 package outboxrabbitmq
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -21,10 +23,20 @@ func (p *publisher) CheckDurability(ctx context.Context, topic string) ([]string
 	if p.config.AcceptLoss {
 		return nil, nil
 	}
-	if e, err := p.server.exchange(ctx, topic); err == nil {
-		return p.server.losses(ctx, e), nil
+	var risks []string
+	e, err := p.server.exchange(ctx, topic)
+	if err == nil {
+		risks, err = p.server.losses(ctx, e)
+	} else {
+		failure := onlyFailure(err)
+		risks, err = p.checkExchange(ctx, topic)
+		err = cmp.Or(failure, err)
 	}
-	return p.checkExchange(ctx, topic)
+
+	if len(risks) > 0 { // the settings that were not read could only add to them
+		return risks, nil
+	}
+	return nil, err
 }
 
 var transientExchange = "its exchange is not durable, so a restart removes its bindings: " +
@@ -40,14 +52,14 @@ func (p *publisher) checkExchange(ctx context.Context, topic string) (risks []st
 		if err := c.findExchange(topic); err != nil {
 			return err
 		}
-		return c.declareExchange(topic)
+		return c.declareExchange(ctx, topic)
 	})
 
 	switch {
-	case errors.Is(err, outbox.ErrUnreachable), errors.Is(err, broker.ErrCredentials):
-		return nil, err
 	case isTransient(err):
 		return []string{transientExchange}, nil
+	case errors.Is(err, broker.ErrCredentials), err != nil && !isRefusal(err):
+		return nil, err
 	case !isMissing(err):
 		p.passed.Store(topic, true)
 	}
@@ -59,18 +71,50 @@ func isTransient(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "arg 'durable'")
 }
 
-// losses lists the settings with which an exchange loses events, each with its remedy.
-func (s Server) losses(ctx context.Context, e exchange) (all []string) {
-	if !e.Durable {
-		all = append(all, transientExchange)
+// keepsTransientExchanges reports whether the server stores its exchanges and bindings in Khepri,
+// which keeps even those that are declared as transient. Khepri is an option from version 4.0 on,
+// the default of new clusters in 4.2, and the only store from 4.3 on.
+func (c *connection) keepsTransientExchanges(ctx context.Context) (bool, error) {
+	var version [2]int // stays 0 if the server does not tell
+	_, _ = fmt.Sscanf(fmt.Sprint(c.Properties["version"]), "%d.%d", &version[0], &version[1])
+	isAtLeast := func(v ...int) bool { return slices.Compare(version[:], v) >= 0 }
+	if !isAtLeast(4, 0) || isAtLeast(4, 3) {
+		return isAtLeast(4, 3), nil
 	}
-	if s.hasOnlyTransientQueues(ctx, e) {
+
+	type flag struct{ Name, State string }
+	var flags []flag
+	if err := c.server.read(ctx, "feature-flags", &flags); err != nil {
+		return isAtLeast(4, 2), onlyFailure(err)
+	}
+	return slices.Contains(flags, flag{"khepri_db", "enabled"}), nil
+}
+
+// losses lists the settings with which an exchange loses events, each with its remedy. After an
+// error, the list may be incomplete.
+func (s Server) losses(ctx context.Context, e exchange) (all []string, failure error) {
+	if !e.Durable {
+		failure = s.with(ctx, func(c *connection) error {
+			isKept, err := c.keepsTransientExchanges(ctx)
+			if err == nil && !isKept {
+				all = append(all, transientExchange)
+			}
+			return err
+		})
+	}
+
+	isTransient, err := s.hasOnlyTransientQueues(ctx, e)
+	failure = cmp.Or(failure, err)
+	if isTransient {
 		all = append(all, errTransientQueues.Error())
 	}
-	if err := s.checkAlternate(ctx, e); err != nil && !errors.As(err, new(warning)) {
-		all = append(all, broker.OrAccept(err.Error(), acceptVariable))
+
+	alternate, err := s.findAlternate(ctx, e)
+	failure = cmp.Or(failure, onlyFailure(err))
+	if alternate != nil {
+		all = append(all, broker.OrAccept(alternateError(alternate).Error(), acceptVariable))
 	}
-	return all
+	return all, failure
 }
 
 var errTransientQueues = errors.New("none of its queues is durable, so a restart loses events; " +
@@ -78,13 +122,17 @@ var errTransientQueues = errors.New("none of its queues is durable, so a restart
 
 // hasOnlyTransientQueues ignores a transient queue beside durable ones. Such a queue is usually a
 // tool's, and must not stop the topic.
-func (s Server) hasOnlyTransientQueues(ctx context.Context, e exchange) bool {
-	mayKeep := func(b exchangeBinding) bool {
+func (s Server) hasOnlyTransientQueues(ctx context.Context, e exchange) (bool, error) {
+	var failure error
+	for _, b := range e.bindings {
 		if b.isIndirect() {
-			return true
+			return false, nil
 		}
 		q, err := s.queue(ctx, b.Destination)
-		return err != nil || q.Durable
+		if q.Durable || isUndisclosed(err) {
+			return false, nil
+		}
+		failure = cmp.Or(failure, err)
 	}
-	return len(e.bindings) > 0 && !slices.ContainsFunc(e.bindings, mayKeep)
+	return len(e.bindings) > 0 && failure == nil, failure
 }

@@ -21,6 +21,32 @@ import (
 
 var errNoManagement = errors.New("outboxrabbitmq: Server.ManagementURL is not set")
 
+// statusError is a response of the management API other than 200.
+type statusError int
+
+func (e statusError) Error() string {
+	if isUndisclosed(e) {
+		return fmt.Sprintf("status %d; check the URL, and that the user has the management tag",
+			int(e))
+	}
+	return fmt.Sprintf("status %d", int(e))
+}
+
+// isUndisclosed reports whether the management API will not tell, as opposed to having failed.
+func isUndisclosed(err error) bool {
+	status, _ := errors.AsType[statusError](err)
+	return errors.Is(err, errNoManagement) || status == http.StatusUnauthorized ||
+		status == http.StatusForbidden || status == http.StatusNotFound
+}
+
+// onlyFailure returns err unless it says that the management API will not tell.
+func onlyFailure(err error) error {
+	if isUndisclosed(err) {
+		return nil
+	}
+	return err
+}
+
 // exchange is the management API's description of an exchange.
 type exchange struct {
 	Type, Policy string
@@ -153,8 +179,7 @@ func readJSON(client *http.Client, request *http.Request, into any) error {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("status %d; check the URL, and that the user has the management tag",
-			response.StatusCode)
+		return statusError(response.StatusCode)
 	}
 	decoder := json.NewDecoder(io.LimitReader(response.Body, maxResponseBytes))
 	decoder.UseNumber()

@@ -59,7 +59,7 @@ func (c *connection) checkRoute(ctx context.Context, queue, topic string) error 
 	}
 	e, err := c.server.exchange(ctx, topic)
 	if err != nil {
-		if strings.Contains(fmt.Sprint(c.declareExchange(topic)), "arg 'type'") {
+		if strings.Contains(fmt.Sprint(c.declareExchange(ctx, topic)), "arg 'type'") {
 			return noRoute(byKey + ", and set the management URL")
 		}
 		if errors.Is(err, errNoManagement) {
@@ -88,24 +88,35 @@ func (c *connection) checkRoute(ctx context.Context, queue, topic string) error 
 
 // checkAlternate reports an alternate exchange, which makes the server confirm unroutable events.
 func (s Server) checkAlternate(ctx context.Context, e exchange) error {
+	switch alternate, err := s.findAlternate(ctx, e); {
+	case isUndisclosed(err):
+		return warning(fmt.Sprintf("the policy %q may pass unroutable events to an alternate "+
+			"exchange; give the user the policymaker tag to check it", e.Policy))
+	case alternate != nil:
+		return alternateError(alternate)
+	default:
+		return err
+	}
+}
+
+// findAlternate returns the name of an alternate exchange that would get the events, or nil.
+func (s Server) findAlternate(ctx context.Context, e exchange) (any, error) {
 	const key = "alternate-exchange"
 	if slices.ContainsFunc(e.bindings, func(b exchangeBinding) bool {
 		return e.Type == amqp.ExchangeFanout || e.Type == amqp.ExchangeTopic && b.Key == "#"
 	}) {
-		return nil
+		return nil, nil
 	}
-	alternate := e.Arguments[key]
-	if alternate == nil && e.Policy != "" {
-		var policy struct{ Definition map[string]any }
-		if s.get(ctx, "policies", e.Policy, "", &policy) != nil {
-			return warning(fmt.Sprintf("the policy %q may pass unroutable events to an alternate "+
-				"exchange; give the user the policymaker tag to check it", e.Policy))
-		}
-		alternate = policy.Definition[key]
+	if e.Arguments[key] != nil || e.Policy == "" {
+		return e.Arguments[key], nil
 	}
-	if alternate == nil {
-		return nil
-	}
+
+	var policy struct{ Definition map[string]any }
+	err := s.get(ctx, "policies", e.Policy, "", &policy)
+	return policy.Definition[key], err
+}
+
+func alternateError(alternate any) error {
 	return fmt.Errorf("outboxrabbitmq: events that reach no queue go to the alternate exchange "+
 		"%q and count as published; bind the consumers' queues, or remove it", alternate)
 }

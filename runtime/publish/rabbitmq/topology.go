@@ -87,7 +87,7 @@ func (c *connection) ensureQueue(
 // ensureExchange creates a durable fanout exchange if the topic has none. It never changes an
 // existing exchange, and treats its settings as advice.
 func (c *connection) ensureExchange(ctx context.Context, name string) error {
-	err := c.declareExchange(name)
+	err := c.declareExchange(ctx, name)
 	if hasCode(err, amqp.PreconditionFailed) {
 		return broker.Advise(ctx, err)
 	}
@@ -95,7 +95,7 @@ func (c *connection) ensureExchange(ctx context.Context, name string) error {
 }
 
 // declareExchange accepts an existing exchange unchecked if the user may not configure it.
-func (c *connection) declareExchange(name string) error {
+func (c *connection) declareExchange(ctx context.Context, name string) error {
 	declare := func(kind string) error {
 		return c.try(func(ch *amqp.Channel) error {
 			return ch.ExchangeDeclare(name, kind, true, false, false, false, nil)
@@ -104,6 +104,12 @@ func (c *connection) declareExchange(name string) error {
 	err := declare(amqp.ExchangeFanout)
 	if hasCode(err, amqp.PreconditionFailed) && strings.Contains(err.Error(), "is 'topic'") {
 		err = declare(amqp.ExchangeTopic)
+	}
+
+	if isTransient(err) { // the server compares the type first, so that is right
+		if isKept, failure := c.keepsTransientExchanges(ctx); isKept || failure != nil {
+			return failure
+		}
 	}
 	if err == nil || strings.Contains(err.Error(), "arg 'alternate-exchange'") || // compared last
 		hasCode(err, amqp.AccessRefused) && !isMissing(c.findExchange(name)) {

@@ -33,7 +33,7 @@ func (p *publisher) CheckTopic(ctx context.Context, topic string) error {
 		} else if err != nil && !isRefusal(err) {
 			return err
 		}
-		return c.declareExchange(topic)
+		return c.declareExchange(ctx, topic)
 	}); err != nil {
 		return err
 	}
@@ -96,7 +96,9 @@ func (s Server) checkBindings(ctx context.Context, topic string) error {
 	if len(e.bindings) == 0 {
 		return warning("no queue is bound to the exchange, so its events stay pending")
 	}
-	if s.hasOnlyTransientQueues(ctx, e) {
+	if isTransient, err := s.hasOnlyTransientQueues(ctx, e); err != nil {
+		return err
+	} else if isTransient {
 		return errTransientQueues
 	}
 

@@ -44,8 +44,11 @@ var (
 )
 
 func (p *publisher) CheckDurability(ctx context.Context, topic string) ([]string, error) {
-	if p.config.AcceptLoss || p.isClosed.Load() {
+	if p.config.AcceptLoss {
 		return nil, nil
+	}
+	if p.isClosed.Load() {
+		return nil, outbox.ErrPublisherClosed
 	}
 	settings, err := p.server.settings(ctx, topic)
 	if err != nil {

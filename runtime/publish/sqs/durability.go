@@ -1,6 +1,7 @@
 package outboxsqs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -30,6 +31,7 @@ func (p *publisher) CheckDurability(ctx context.Context, topic string) ([]string
 	}
 
 	var f findings
+	var failure error
 	for _, s := range t.subscriptions {
 		arn := aws.ToString(s.Endpoint)
 		q, err := p.account.findQueue(ctx, arn)
@@ -37,10 +39,12 @@ func (p *publisher) CheckDurability(ctx context.Context, topic string) ([]string
 			f.checkAdmission(q, t)
 			err = p.checkFilter(ctx, &f, q, t)
 		}
-		if err := onlyOutage("queue "+arn, err); err != nil {
-			return nil, err
-		}
+		failure = cmp.Or(failure, onlyOutage("queue "+arn, err))
 	}
+	if len(f.problems) == 0 { // otherwise the queues that were not read could only add to them
+		return nil, failure
+	}
+
 	for i, text := range f.problems {
 		f.problems[i] = broker.OrAccept(text, acceptVariable)
 	}

@@ -37,6 +37,9 @@ func (f *findings) warn(q queue, text string) {
 	f.warnings = append(f.warnings, q.attributes["QueueArn"]+": "+text)
 }
 
+// queueTimeout limits the reading of a queue that is subscribed to a topic.
+const queueTimeout = 5 * time.Second
+
 // CheckTopic returns an error if the topic is missing, or if one of its queues could lose or
 // reorder events. It creates nothing. An error whose method Warning returns true is only advice.
 func (p *publisher) CheckTopic(ctx context.Context, topic string) error {
@@ -56,9 +59,17 @@ func (p *publisher) CheckTopic(ctx context.Context, topic string) error {
 	if len(t.subscriptions) == 0 {
 		f.warnings = append(f.warnings, errNoSubscription.Error())
 	}
+
+	// A producer needs no route to SQS, so its silence must leave time for the other checks.
+	patience := queueTimeout
 	for _, s := range t.subscriptions {
 		arn := aws.ToString(s.Endpoint)
-		q, err := p.account.findQueue(ctx, arn)
+		finding, cancel := context.WithTimeout(ctx, patience)
+		q, err := p.account.findQueue(finding, arn)
+		if finding.Err() != nil {
+			patience = 0 // the other queues have the same endpoint
+		}
+		cancel()
 		if err != nil { // AWS also reports another account's queue as missing
 			f.warnings = append(f.warnings,
 				fmt.Sprintf("the subscribed queue %s is missing or cannot be read: %v", arn, err))

@@ -135,9 +135,10 @@ func lossyKafka(t *testing.T) lossyBroker {
 	}
 }
 
-// lossyRabbitMQ has no management URL, so the relay has to find the setting through AMQP.
+// lossyRabbitMQ has no management URL, so the relay has to find the setting through AMQP. It
+// runs version 3, because later ones can keep a transient exchange.
 func lossyRabbitMQ(t *testing.T) lossyBroker {
-	node := rabbitmqenv.New(t, rabbitmqenv.Default())
+	node := rabbitmqenv.New(t, rabbitmqenv.System)
 	server := outboxrabbitmq.Server{URLs: []string{rabbitmqenv.URL(node.Address())}}
 	call := func(method, path, body string) {
 		_, err := node.API(t.Context(), method, path, body)

@@ -27,13 +27,14 @@ const (
 	ErrorHolding      ErrorClass = "holding"       // a consumer that blocks keys is failing
 	ErrorBlocked      ErrorClass = "blocked"       // a consumer has given up, and blocks the key
 	ErrorOvertaken    ErrorClass = "overtaken"     // see Overtaken
+	// ErrorNotDurable is the error of a held topic, and of its events; see package durability.
+	ErrorNotDurable ErrorClass = "not-durable"
 )
 
 // The further classes of an unreachable topic's error.
 const (
-	ErrorDatabase   ErrorClass = "database" // a consumer in the relay's process got no transaction
-	ErrorNotDurable ErrorClass = "not-durable"
-	ErrorFull       ErrorClass = "full"
+	ErrorDatabase ErrorClass = "database" // a consumer in the relay's process got no transaction
+	ErrorFull     ErrorClass = "full"
 )
 
 // StoredWith returns the value of the column error_class for an event's error. It includes a

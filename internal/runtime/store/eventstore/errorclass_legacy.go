@@ -14,6 +14,8 @@ var (
 		`(?i)too.large|larger than|maximum payload|size (limit|exceeds)|message has \d+ bytes`)
 )
 
+const legacyNotDurable = "events stay in the outbox, because the broker would lose them"
+
 func inferEventClass(text string) ErrorClass {
 	failures := strings.Count(text, "inbox: consumer ")
 	waits := strings.Count(text, "other handlers are using the consumer's connections") +
@@ -32,6 +34,8 @@ func inferEventClass(text string) ErrorClass {
 		return ErrorWaited
 	case failures > 0: // the rest of the text is a handler's, and the other classes are a broker's
 		return ErrorOther
+	case strings.Contains(text, legacyNotDurable):
+		return ErrorNotDurable
 	case strings.Contains(text, ": it needs a release "):
 		return ErrorNeedsRelease
 	case legacyTooLarge.MatchString(text):
@@ -46,7 +50,7 @@ func inferTopicClass(text string) ErrorClass {
 	switch {
 	case strings.Contains(text, "a consumer cannot use its database"):
 		return ErrorDatabase
-	case strings.Contains(text, "events stay in the outbox, because the broker would lose them"):
+	case strings.Contains(text, legacyNotDurable):
 		return ErrorNotDurable
 	case IsBrokerFull(text):
 		return ErrorFull
