@@ -71,7 +71,7 @@ func (t *Transport) checkPublishing(ctx context.Context, r *report.Report, topic
 			r.About("", topic).Problem("the user may not publish to it", "allow that subject")
 		}
 	}
-	return err == nil && permitted.allows("$JS.API.INFO")
+	return err == nil && permitted.allows(apiPrefix(t.js)+".INFO")
 }
 
 func (t *Transport) checkStream(

@@ -13,6 +13,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
+const domainVariable = "OUTBOXGEN_NATS_DOMAIN"
+
 // TransportFromEnv returns a transport that is configured by NATS_URL and the OUTBOXGEN_NATS_
 // variables listed in docs/transports/nats.md. It connects on first use. Variables override config,
 // and options override variables. If a variable is invalid, the transport's methods return an
@@ -34,6 +36,11 @@ func TransportFromEnv(config TransportConfig, options ...nats.Option) *Transport
 	if env.String(acceptVariable) != "" {
 		config.AcceptLoss = env.Bool(acceptVariable)
 	}
+	domain := env.String(domainVariable)
+	if strings.ContainsAny(domain, ".*> \t\r\n") {
+		env.Errorf("%s must not contain a dot, a wildcard or a space", domainVariable)
+	}
+
 	t := NewTransport(nil, config)
 	t.env = env
 	t.dial = func() (jetstream.JetStream, error) {
@@ -42,6 +49,9 @@ func TransportFromEnv(config TransportConfig, options ...nats.Option) *Transport
 			return nil, err
 		}
 		t.opened.Add(conn.Close)
+		if domain != "" {
+			return jetstream.NewWithDomain(conn, domain)
+		}
 		return jetstream.New(conn)
 	}
 	return t

@@ -91,10 +91,23 @@ func setupError(err error) error {
 	if err == nil || errors.Is(err, nats.ErrPermissionViolation) {
 		return err
 	}
-	if errors.Is(err, nats.ErrNoResponders) { // JetStream is starting
-		return outbox.Unreachable(err)
+	if errors.Is(err, nats.ErrNoResponders) { // JetStream may be starting
+		return outbox.Unreachable(explainNoResponders(err))
 	}
 	return classify(context.Background(), err)
+}
+
+var errNoJetStream = errors.New("JetStream does not answer; unless it is starting, run the " +
+	"server with -js or, on a leaf node, set " + domainVariable + " to the domain that has " +
+	"the streams")
+
+// explainNoResponders names the causes if err says that nothing has answered a request to manage
+// JetStream. A client cannot tell those causes apart.
+func explainNoResponders(err error) error {
+	if !errors.Is(err, nats.ErrNoResponders) || errors.Is(err, errNoJetStream) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", err, errNoJetStream)
 }
 
 var unauthenticated = []error{

@@ -193,5 +193,5 @@ func (p *Publisher) explainSilence(ctx context.Context, subject string, silence 
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return outbox.Unreachable(fmt.Errorf("no stream listens to the subject: %w", err))
 	}
-	return outbox.Unreachable(errors.Join(silence, err))
+	return outbox.Unreachable(errors.Join(silence, explainNoResponders(err)))
 }
