@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/durability"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
@@ -57,24 +58,47 @@ func (g *topicGuard) admit(ctx context.Context, topic string) error {
 	if g.check == nil {
 		return nil
 	}
+	err := g.admitOrRestore(ctx, topic)
+
+	// A relay that stops replaces its waiting events' errors, which may be a hold's only record.
+	if err != nil && !isHold(err) && ctx.Err() != nil && !g.isSweeper {
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastSearchTimeout)
+		defer cancel()
+		held, _ := g.restore(last, topic)
+		err = cmp.Or(held, err)
+	}
+	return Unreachable(err)
+}
+
+// lastSearchTimeout limits how long the search for a hold delays a shutdown.
+const lastSearchTimeout = time.Second
+
+// admitOrRestore asks the gate, and also the store if the gate has no recent answer.
+func (g *topicGuard) admitOrRestore(ctx context.Context, topic string) error {
 	doubt, err := g.gate(ctx).Admit(ctx, topic, g.check)
 	switch {
 	case doubt.Err == nil:
-		return Unreachable(err)
+		return err
 	case g.isSweeper && doubt.IsUnread:
-		return Unreachable(doubt.Err)
+		return doubt.Err
 	case g.isSweeper:
 		return nil
 	}
 
-	heldError, err := g.holds.find(ctx, topic)
-	switch {
-	case heldError != "":
-		return Unreachable(g.gate(ctx).Restore(topic, heldError))
-	case doubt.IsUnread:
-		return Unreachable(err) // the store has the only answer that there may be
+	held, err := g.restore(ctx, topic)
+	if err != nil && doubt.IsUnread { // the store has the only answer that there may be
+		return err
 	}
-	return nil
+	return held
+}
+
+// restore holds a topic if the store has a held event of it, and then returns the hold's error.
+func (g *topicGuard) restore(ctx context.Context, topic string) (held, failure error) {
+	heldError, err := g.holds.find(ctx, topic)
+	if heldError == "" {
+		return nil, err
+	}
+	return g.gate(ctx).Restore(topic, heldError), nil
 }
 
 // restoreHolds is called before the errors of items are replaced, which would lose their holds.
@@ -83,13 +107,8 @@ func (g *topicGuard) restoreHolds(ctx context.Context, items []*eventstore.Item)
 		if g.check == nil || !i.HasFailed {
 			continue
 		}
-		topic := eventOf(i).Topic
-		heldError, err := g.holds.find(ctx, topic)
-		if err != nil {
+		if _, err := g.restore(ctx, eventOf(i).Topic); err != nil {
 			return err
-		}
-		if heldError != "" {
-			_ = g.gate(ctx).Restore(topic, heldError) // the next call of admit reports the hold
 		}
 	}
 	return nil

@@ -31,7 +31,7 @@ const (
 	retryAfter = time.Second
 	// maxDelay is how long any check but the first may delay a topic that is not held.
 	maxDelay = time.Second
-	// briefFailures is how many checks may fail in a row before they become rare, and delay nothing.
+	// briefFailures is how many checks fail in a row before they become rare, and delay nothing.
 	briefFailures = 3
 )
 
