@@ -25,9 +25,6 @@ func (i *engine) HandleUnreadable(
 	if err := i.checkOtherFormats(ctx, m); err != nil {
 		return OutcomeFailed, err
 	}
-	if m.Type == external.Foreign {
-		return OutcomeIgnored, nil
-	}
 	if m.Type == external.Untyped {
 		outcome, err := i.recordFailure(ctx, m, i.failure(m, false, reason))
 		i.measure(ctx, m, began, outcome, err)

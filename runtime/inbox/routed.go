@@ -109,7 +109,7 @@ func (i *engine) Ignores(ctx context.Context, m *outbox.Message) bool {
 		return true
 	case i.names[m.Type], m.Type == external.Untyped, i.checkOtherFormats(ctx, m) != nil:
 		return false
-	case m.Type == external.Foreign, !i.usesNotices(), i.config.Unknown == PolicyIgnore:
+	case !i.usesNotices(), i.config.Unknown == PolicyIgnore:
 		return true
 	}
 	wanted, err := i.isWanted(ctx, m)

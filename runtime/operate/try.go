@@ -181,7 +181,7 @@ func (c *call) try(
 	if m, err = r.Identify(m, err); errors.Is(err, cloudevents.ErrForeign) {
 		foreign := m
 		if m, err = r.Unmatched(foreign); m == nil {
-			m, err = incoming.Unrecognised(foreign)
+			m, err = r.Unrecognised(foreign)
 		}
 	}
 	if t, known := c.typeOf(m.Type, m.Version); known && err == nil {

@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
-	"github.com/outboxgen/outboxgen/internal/runtime/external"
 	"github.com/outboxgen/outboxgen/internal/runtime/incoming"
-	"github.com/outboxgen/outboxgen/internal/runtime/received"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -66,36 +63,25 @@ func (s *Subscriber) admit(d *Delivery) bool {
 	case d.Message == nil:
 		return false
 	case errors.Is(d.Err, cloudevents.ErrForeign):
-		return s.config.Adopt != nil && s.adopt(d) || s.admitUnmatched(d)
+		return s.adopt(d) || s.admitUnmatched(d)
 	default:
 		_, ok := s.handler.(unreadableHandler)
 		return ok
 	}
 }
 
-// adopt offers a foreign message to Config.Adopt, and updates d if it is accepted. The key stays,
-// since the adapter may have ordered messages by it.
+// adopt offers a foreign message to Config.Adopt, and updates d unless Adopt declines it.
 func (s *Subscriber) adopt(d *Delivery) bool {
-	adopted := *d.Message
-	adopted.Attributes = maps.Clone(adopted.Attributes)
-	adopted.Headers = maps.Clone(adopted.Headers)
-	if !s.config.Adopt(&adopted) {
+	if s.reader.Adopt == nil {
 		return false
 	}
-	for _, name := range s.propagated { // the sender could name any tenant
-		if adopted.Headers[name] == d.Message.Headers[name] {
-			delete(adopted.Headers, name)
-		}
+	switch adopted, isUnwanted := s.reader.Adopt(d.Message); {
+	case adopted != nil:
+		d.Message, d.Err = adopted, nil
+	case isUnwanted:
+		d.Message, d.Err = s.reader.Unwanted(d.Message), nil
 	}
-	if adopted.ID != d.Message.ID { // the inbox has only ever seen the id that Adopt assigns
-		adopted.FormerID = outbox.ID{}
-	}
-	adopted.Key = d.Message.Key
-	original := *incoming.OriginalOf(d.Message)
-	original.Complete, original.Sum = true, ^received.Checksum(&adopted)
-	adopted.Received = &original
-	d.Message, d.Err = &adopted, nil
-	return true
+	return d.Err == nil
 }
 
 // admitUnmatched passes on a message that has none of its topic's formats. The inbox ignores a
@@ -109,25 +95,13 @@ func (s *Subscriber) admitUnmatched(d *Delivery) bool {
 	return s.admit(d)
 }
 
-// admitForeign passes on a message that is no event, so that the inbox parks it. A message that
-// Config.Adopt has declined is rejected instead, once the inbox has confirmed that no running
-// release has a format for its topic.
+// admitForeign passes on a message that is no event, so that the inbox parks it.
 func (s *Subscriber) admitForeign(d *Delivery) bool {
 	_, canPark := s.handler.(unreadableHandler)
 	if !canPark || d.Message == nil || !errors.Is(d.Err, cloudevents.ErrForeign) {
 		return false
 	}
-	if s.config.Adopt == nil {
-		d.Message, d.Err = incoming.Unrecognised(d.Message)
-		return true
-	}
-	if !s.reader.HasTopics() {
-		return false
-	}
-
-	m := *d.Message
-	m.Type, m.Version = external.Foreign, 1
-	d.Message = &m
+	d.Message, d.Err = s.reader.Unrecognised(d.Message)
 	return true
 }
 
@@ -176,7 +150,10 @@ type Decoder = func(ctx context.Context, m *outbox.Message) ([]byte, error)
 
 func newReader(consumer inbox.Config, config Config) incoming.Reader {
 	r := incoming.New(consumer.Topics, consumer.Formats, consumer.Catalogue.Types)
-	r.Decoders, r.Adopts, r.FormerTopics = config.Decoders, config.Adopt != nil, config.FormerTopics
+	r.Decoders, r.FormerTopics = config.Decoders, config.FormerTopics
+	if config.Adopt != nil {
+		r.Adopt = adopter{config.Adopt, consumer.Propagate}.offer
+	}
 	return r
 }
 

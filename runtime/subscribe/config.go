@@ -47,9 +47,12 @@ type Config struct {
 	// returns it: the ID is stable, Attributes has the CloudEvents type, subject and extensions,
 	// and Payload is the whole body (cloudevents.Data unwraps a structured event). To accept the
 	// message, Adopt sets Type and Version to an event of the catalogue, replaces the payload if
-	// necessary, and returns true. If Adopt returns false, the message is rejected, and without
-	// Adopt it is parked. Adopt may be called concurrently. A header that the catalogue propagates
-	// is removed, unless Adopt has given it a value other than the sender's.
+	// necessary, and returns true. For an unwanted message, it returns Ignore(m). If it just
+	// returns false, the message is treated as without Adopt: it is parked, unless its topic has
+	// external events and its type is none of theirs. A replay offers it to Adopt again.
+	//
+	// Adopt may be called concurrently. A header that the catalogue propagates is removed, unless
+	// Adopt has given it a value other than the sender's.
 	Adopt func(m *outbox.Message) bool
 	// Decoders convert the bodies of some topics to JSON, by topic.
 	Decoders map[string]Decoder

@@ -66,9 +66,9 @@ type Delivery struct {
 	Message *outbox.Message
 	// Err reports why the message cannot be read. Such a message goes to the dead inbox
 	// (inbox.Inbox.HandleUnreadable), unless Err wraps cloudevents.ErrForeign and Config.Adopt
-	// decides on it. Without a dead inbox or a Message, a foreign message is rejected, and any
-	// other is redelivered after MaxRetryDelay. The text must not contain the payload, the key or
-	// header values.
+	// accepts or ignores it. Without a dead inbox or a Message, a foreign message is rejected, and
+	// any other is redelivered after MaxRetryDelay. The text must not contain the payload, the key
+	// or header values.
 	Err error
 	// Topic is where the message was published.
 	Topic string

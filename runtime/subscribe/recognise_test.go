@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/external"
+	"github.com/outboxgen/outboxgen/internal/runtime/incoming"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -72,13 +73,13 @@ func TestPartlyUnreadableTypeIsParked(t *testing.T) {
 }
 
 func TestAdoptedMessageLosesThePropagatedHeadersOfItsSender(t *testing.T) {
-	s := &Subscriber{propagated: []string{"tenant", "request-id"}}
+	s := new(Subscriber)
 	s.config.Adopt = func(m *outbox.Message) bool {
 		m.Type, m.Version = "parcel.shipped", 1
 		m.Headers["request-id"] = "chosen"
 		return true
 	}
-	s.reader = newReader(inbox.Config{}, s.config)
+	s.reader = newReader(inbox.Config{Propagate: []string{"tenant", "request-id"}}, s.config)
 	headers := map[string]string{"tenant": "claimed", "request-id": "claimed", "other": "kept"}
 	d := new(Delivery)
 	d.Message, d.Err = cloudevents.Binding{Prefix: "ce_", ContentType: "content-type"}.DecodeRecord(
@@ -87,5 +88,39 @@ func TestAdoptedMessageLosesThePropagatedHeadersOfItsSender(t *testing.T) {
 	want := map[string]string{"request-id": "chosen", "other": "kept"}
 	if !s.admit(d) || !maps.Equal(d.Message.Headers, want) {
 		t.Errorf("got %v and the error %v, want %v", d.Message.Headers, d.Err, want)
+	}
+}
+
+func TestMessageThatAdoptDeclinesIsParkedUntilAReplayAdoptsIt(t *testing.T) {
+	offer := func(adopt func(*outbox.Message) bool) (*Subscriber, *Delivery) {
+		s := &Subscriber{handler: new(inbox.Inbox[any])}
+		s.reader = newReader(inbox.Config{Topics: []string{"parcels"}}, Config{Adopt: adopt})
+		headers := map[string]string{"content-type": cloudevents.MediaTypeJSON}
+		binding, d := cloudevents.Binding{Prefix: "ce_", ContentType: "content-type"}, new(Delivery)
+		d.Message, d.Err = binding.DecodeRecord(cloudevents.Record{
+			Topic: "parcels", Headers: maps.All(headers), Body: []byte(shippedBody),
+		})
+		if !s.admit(d) && !s.admitForeign(d) {
+			t.Fatalf("the message is refused: %v", d.Err)
+		}
+		return s, d
+	}
+
+	if _, d := offer(Ignore); d.Err != nil || !external.IsUndeclared(d.Message.Type) {
+		t.Errorf("an unwanted message became %s, %v", d.Message.Type, d.Err)
+	}
+	_, parked := offer(func(*outbox.Message) bool { return false })
+	if !errors.Is(parked.Err, external.ErrUnreadable) {
+		t.Errorf("a declined message became %s, %v", parked.Message.Type, parked.Err)
+	}
+
+	corrected, want := offer(func(m *outbox.Message) bool {
+		m.Type, m.Version = "parcel.shipped", 1
+		return m.Attributes["type"] == "Shipped"
+	})
+	ctx := incoming.WithSubscriber(t.Context(), &corrected.reader)
+	got, err := newReader(inbox.Config{}, Config{}).Reread(ctx, parked.Message)
+	if err != nil || got.Type != "parcel.shipped" || got.ID != want.Message.ID {
+		t.Errorf("the replay read %v, %v, want %v", got, err, want.Message)
 	}
 }

@@ -14,8 +14,8 @@ var ErrUnreadable = errors.New("the message is unreadable")
 // Untyped is the type of a message whose own type was not found.
 const Untyped = "(unreadable)"
 
-// Foreign is the type of another system's message on a topic without formats.
-const Foreign = "(foreign)"
+// Unwanted is the type that subscribe.Ignore gives to a message.
+const Unwanted = "(ignored by Adopt)"
 
 // TypeAttribute is among a message's attributes if outboxgen sent it with a wire type or plain.
 const TypeAttribute = "outboxtype"

@@ -63,11 +63,11 @@ func (r *Reader) match(
 	}
 	if event := asStructured(m, all); event != nil {
 		event, err := r.match(event, err, o)
-		if !r.Adopts || !errors.Is(err, cloudevents.ErrForeign) {
+		if r.Adopt == nil || !errors.Is(err, cloudevents.ErrForeign) {
 			return event, err
 		}
 	}
-	if !r.Adopts {
+	if r.Adopt == nil {
 		m = withLikelyKey(p, all)
 	}
 	return m, err
@@ -192,9 +192,24 @@ func (r *Reader) Unmatched(m *outbox.Message) (*outbox.Message, error) {
 	return &ignored, nil
 }
 
+// Unwanted takes a message that Adopt ignores, and returns it under an undeclared type. That is its
+// own type if the topic's formats find one, because another release may handle it.
+func (r *Reader) Unwanted(m *outbox.Message) *outbox.Message {
+	if ignored, err := r.Unmatched(m); ignored != nil && err == nil {
+		return ignored
+	}
+	ignored := *m
+	ignored.Type, ignored.Version, ignored.Source = external.Undeclared(external.Unwanted), 1, ""
+	return &ignored
+}
+
 // Unrecognised takes a message for which Unmatched returned nil. It returns the message in the form
 // in which it is parked, and the reason.
-func Unrecognised(m *outbox.Message) (*outbox.Message, error) {
+func (r *Reader) Unrecognised(m *outbox.Message) (*outbox.Message, error) {
+	if r.Adopt != nil {
+		return untyped(m), unreadable(errors.New("it is not an outbox event, and Adopt has " +
+			"declined it; return subscribe.Ignore(m) for unwanted messages"))
+	}
 	return untyped(m), unreadable(
 		errors.New("it is not an outbox event, and its topic has no external events"))
 }

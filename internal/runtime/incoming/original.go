@@ -47,6 +47,11 @@ func (r Reader) Reread(ctx context.Context, dead *outbox.Message) (*outbox.Messa
 	if m, err = r.Identify(m, err); !errors.Is(err, cloudevents.ErrForeign) {
 		return m, err
 	}
+	if r.Adopt != nil {
+		if adopted, _ := r.Adopt(m); adopted != nil {
+			return adopted, nil
+		}
+	}
 	_, err = r.Unmatched(m)
 	return nil, cmp.Or(err, unreadable(errors.New("the consumer does not handle its type")))
 }

@@ -47,8 +47,9 @@ type Decoder = func(ctx context.Context, m *outbox.Message) ([]byte, error)
 type Reader struct {
 	// Decoders holds the decoders by topic.
 	Decoders map[string]Decoder
-	// Adopts reports that unmatched messages are offered to subscribe.Config.Adopt.
-	Adopts bool
+	// Adopt, if set, offers an unmatched message to subscribe.Config.Adopt. It returns the event,
+	// or nil if the message is declined or unwanted.
+	Adopt func(*outbox.Message) (adopted *outbox.Message, isUnwanted bool)
 	// FormerTopics is subscribe.Config.FormerTopics.
 	FormerTopics []string
 
@@ -78,9 +79,6 @@ func New[F ~formatFields](topics []string, formats []F, types []outbox.PayloadTy
 	return r
 }
 
-// HasTopics reports whether the consumer declares any topic.
-func (r *Reader) HasTopics() bool { return len(r.byTopic) > 0 }
-
 // Formats returns a topic's formats. For a name that the catalogue does not have, such as a
 // queue's, it returns all formats and false.
 func (r *Reader) Formats(topic string) (all []Format, known bool) {
@@ -104,7 +102,7 @@ func (r *Reader) KeyScheme(topic string) string {
 		return ""
 	}
 	const revision = 2 // of the code that finds keys
-	rules := fmt.Appendln(nil, revision, r.Adopts, r.Decoders[topic] != nil)
+	rules := fmt.Appendln(nil, revision, r.Adopt != nil, r.Decoders[topic] != nil)
 	for _, f := range all {
 		rules = fmt.Appendln(rules, f.WireType, f.Type, f.Key, f.External)
 	}
@@ -177,8 +175,8 @@ func callDecoder(ctx context.Context, decode Decoder, m *outbox.Message) (body [
 
 type subscriberKey struct{}
 
-// WithSubscriber returns a context in which Reread uses the decoders and former topics of a
-// subscriber's reader.
+// WithSubscriber returns a context in which Reread uses the decoders, the former topics and the
+// Adopt of a subscriber's reader.
 func WithSubscriber(ctx context.Context, r *Reader) context.Context {
 	return context.WithValue(ctx, subscriberKey{}, r)
 }
@@ -190,7 +188,7 @@ func HasSubscriber(ctx context.Context) bool { return ctx.Value(subscriberKey{})
 func (r *Reader) useSubscriber(ctx context.Context) {
 	r.Decoders = nil
 	if s, ok := ctx.Value(subscriberKey{}).(*Reader); ok {
-		r.Decoders, r.FormerTopics = s.Decoders, s.FormerTopics
+		r.Decoders, r.FormerTopics, r.Adopt = s.Decoders, s.FormerTopics, s.Adopt
 	}
 }
 

@@ -46,6 +46,7 @@ var bodies = []string{
 	event(`"type":"lost","id":"B","data":2`),
 	event(`"type":"lost","id":"A","data":1`),
 	event(`"type":"found","id":"C","data":3`),
+	event(`"type":"renamed","id":"D","data":3`),
 	event(`"type":"parcel.lost@1","id":"17","data":4`),
 	event(`"type":"parcel.lost@1","id":"17","data":4`),
 	event(`"type":"parcel.lost@1","id":"18","time":"yesterday","data":5`),
@@ -59,6 +60,9 @@ func event(members string) string {
 }
 
 var config = subscribe.Config{Adopt: func(m *outbox.Message) bool {
+	if m.Attributes["type"] == "found" {
+		return subscribe.Ignore(m)
+	}
 	data, err := cloudevents.Data(m)
 	m.Type, m.Version, m.Payload = "parcel.lost", 1, data
 	return err == nil && m.Attributes["type"] == "lost"
@@ -120,8 +124,8 @@ func consume[Tx any](t *testing.T, b broker, store inbox.Store[Tx]) {
 	}
 	dead, err := parts.Of(store).Inbox.ListDeadMessages(t.Context(),
 		inboxstore.ListDeadMessagesParams{Limit: 10})
-	if err != nil || len(dead.Messages) != 2 {
-		t.Errorf("got dead messages %v, %v, want 2", dead.Messages, err)
+	if err != nil || len(dead.Messages) != 3 {
+		t.Errorf("got dead messages %v, %v, want 3", dead.Messages, err)
 	}
 }
 
