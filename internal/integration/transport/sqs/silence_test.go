@@ -5,6 +5,8 @@ package sqs_test
 import (
 	"context"
 	"encoding/pem"
+	"io"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -31,6 +33,23 @@ func TestRequestAfterATimeoutUsesANewConnection(t *testing.T) {
 				handler.Check(t, client(t, outboxsqs.TransportFromEnv(outboxsqs.TransportConfig{})))
 			})
 		}
+	}
+}
+
+func testSilentSQS(w *world) {
+	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		<-r.Context().Done()
+	}))
+	defer silent.Close()
+	account := w.account
+	account.SQS = w.at(silent.Listener.Addr().String()).SQS
+	over := outboxsqs.NewTransport(account, outboxsqs.TransportConfig{})
+	defer over.Close()
+
+	findings, err := over.Check(w.Context(), transport.Topology{Topics: []string{topic}})
+	if err != nil || len(findings) != 1 || findings[0].Severity != transport.Warning {
+		w.Errorf("got %v, %v, want a warning about the queue", findings, err)
 	}
 }
 

@@ -82,6 +82,7 @@ var tests = map[string]func(*world){
 	"TransportWorksWithoutSNS":              testTransportWithoutSNS,
 	"UncertainPolicyGetsAGrant":             testUncertainPolicy,
 	"ThrottledLookupDoesNotStopPublishing":  testThrottledLookup,
+	"ProducerNeedsNoRouteToSQS":             testSilentSQS,
 	"RedrivePolicyIsNotExhausted":           testLateRedrive,
 }
 
