@@ -14,7 +14,9 @@ var _ outbox.DurabilityChecker = (*publisher)(nil)
 // CheckDurability implements outbox.DurabilityChecker. It reports a filter on a subscription of the
 // service's own consumers, because Pub/Sub discards the events that do not match. Other systems may
 // want only some events.
-func (p *publisher) CheckDurability(ctx context.Context, topic string) (risks []string, failure error) {
+func (p *publisher) CheckDurability(
+	ctx context.Context, topic string,
+) (risks []string, failure error) {
 	if p.config.AcceptLoss {
 		return nil, nil
 	}
