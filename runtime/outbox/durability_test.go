@@ -219,7 +219,8 @@ func TestHoldOutlastsACrashWhileTheCheckFails(t *testing.T) {
 
 		// This relay vanishes with the shards, so its successor counts an attempt in advance.
 		id := uuid.New()
-		_, joinErr := b.store.Join(t.Context(), eventstore.JoinParams{Relay: id, Lease: time.Second})
+		join := eventstore.JoinParams{Relay: id, Lease: time.Second}
+		_, joinErr := b.store.Join(t.Context(), join)
 		_, takeErr := b.store.Take(t.Context(), eventstore.TakeParams{Relay: id, Max: 16})
 		if err := errors.Join(joinErr, takeErr); err != nil {
 			t.Fatal(err)

@@ -96,21 +96,27 @@ func (c *connection) ensureExchange(ctx context.Context, name string) error {
 
 // declareExchange accepts an existing exchange unchecked if the user may not configure it.
 func (c *connection) declareExchange(ctx context.Context, name string) error {
-	declare := func(kind string) error {
-		return c.try(func(ch *amqp.Channel) error {
-			return ch.ExchangeDeclare(name, kind, true, false, false, false, nil)
-		})
+	kind, isDurable := amqp.ExchangeFanout, true
+	declare := func(ch *amqp.Channel) error {
+		return ch.ExchangeDeclare(name, kind, isDurable, false, false, false, nil)
 	}
-	err := declare(amqp.ExchangeFanout)
+	err := c.try(declare)
 	if hasCode(err, amqp.PreconditionFailed) && strings.Contains(err.Error(), "is 'topic'") {
-		err = declare(amqp.ExchangeTopic)
+		kind = amqp.ExchangeTopic
+		err = c.try(declare)
 	}
 
-	if isTransient(err) { // the server compares the type first, so that is right
-		if isKept, failure := c.keepsTransientExchanges(ctx); isKept || failure != nil {
+	if isTransient(err) {
+		isKept, failure := c.keepsTransientExchanges(ctx)
+		if failure != nil {
 			return failure
 		}
+		if isKept { // the server reports only the first difference
+			isDurable = false
+			err = c.try(declare)
+		}
 	}
+
 	if err == nil || strings.Contains(err.Error(), "arg 'alternate-exchange'") || // compared last
 		hasCode(err, amqp.AccessRefused) && !isMissing(c.findExchange(name)) {
 		return nil
