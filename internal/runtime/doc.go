@@ -68,6 +68,7 @@
 //   - received keeps a message as the broker delivered it, so that a replay can read it again.
 //   - external has the type names of other systems' messages.
 //   - delivery holds what a transport knows about a message, for the inbox.
+//   - consumed keeps each consumer's positions at its broker in the store.
 //   - presence records the running processes, their events and the paused consumers.
 //   - propagation keeps the headers that follow the work in a context.
 //   - pausing pauses consumers that have no broker.

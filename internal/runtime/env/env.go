@@ -11,6 +11,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/consumed"
 	"github.com/outboxgen/outboxgen/internal/runtime/durability"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 )
@@ -32,6 +33,8 @@ type Env struct {
 	Recheck func()
 	// OnLoss receives the losses that the running subscriber finds; see ReportLoss.
 	OnLoss func(topic, cause string)
+	// Positions keeps the running subscriber's positions in the store.
+	Positions *consumed.Keeper
 	// Isolation has an element while a message runs that may have crashed a process.
 	Isolation    chan struct{}
 	KeepSlowSets bool // see service.Config

@@ -2,12 +2,13 @@ package outboxkafka
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/consumed"
 	"github.com/outboxgen/outboxgen/runtime/publish/kafka/internal/progress"
 )
 
@@ -71,16 +72,19 @@ func (p *partition) fit(start, end int64) {
 	p.fitted = true
 	if p.progress.End() > end {
 		from := p.committed.Offset
-		if from > end {
+		if from > end || from < start {
 			from = start
 		}
-		from = max(from, start)
 		p.log.Error("the group's commit is beyond the end of the log: it is from another cluster "+
 			"or topic, or brokers have lost messages; reading from an earlier offset",
 			"committed", p.progress.End(), "end", end, "first offset", from)
 		p.env.ReportLoss(p.topic, lostByBrokers)
 		p.progress = progress.Resume(from, "", maxWaiting)
-		p.rewind, p.epoch = from, -1
+
+		// A committed offset that is in the log may still be behind the loss. Its epoch shows that.
+		if from != p.committed.Offset {
+			p.rewind, p.epoch = from, -1
+		}
 	}
 	p.truncate(start)
 
@@ -95,33 +99,25 @@ func (p *partition) truncate(start int64) {
 	if start <= 0 {
 		return
 	}
-	if p.progress.End() < 0 {
+	isNew := p.progress.End() < 0
+	if isNew && p.stored == nil {
 		p.log.Warn("the group has no committed offset and retention has removed earlier messages; "+
 			"if the group is not new, its offsets have expired and it may have missed events",
 			"first offset", start)
 	}
-	if p.progress.Truncate(start) {
+	hasMissed := isNew && p.stored != nil && p.stored.Unhandled < start
+	if p.progress.Truncate(start) || hasMissed {
 		const cause = "the topic's retention has removed messages that were not handled"
 		p.log.Error(cause, "first offset", start)
 		p.env.ReportLoss(p.topic, cause)
 	}
 }
 
-// lossIn returns the loss of messages that a fetch reveals, or nil. The client does not report
-// every loss: if its first fetch from an offset is out of range, it silently goes back.
-func (p *partition) lossIn(f kgo.FetchPartition) (loss *kgo.ErrDataLoss) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	switch {
-	case errors.As(f.Err, &loss):
-	case p.rewind < 0 && len(f.Records) > 0 && f.Records[0].Offset < p.expected:
-		loss = &kgo.ErrDataLoss{ResetTo: f.Records[0].Offset, ResetToEpoch: -1}
-	default:
-		return nil
-	}
-	p.log.Error("the group's offset is not in the log: it is from another cluster or topic, or "+
-		"brokers have lost messages; reading from an earlier offset",
-		"offset", p.expected, "first offset", loss.ResetTo)
-	p.env.ReportLoss(p.topic, lostByBrokers)
-	return loss
+// source names the partition among the consumer's positions.
+func (at place) source() string { return fmt.Sprint("kafka/", at.topic, "/", at.number) }
+
+// position returns what the store keeps for the time when the group's offsets have expired.
+func (p *partition) position() (_ consumed.Position, isKnown bool) {
+	c, _ := p.handled(0)
+	return consumed.Position{Unhandled: c.Offset}, c.Offset >= 0
 }

@@ -29,7 +29,7 @@
 // # Offsets and rebalances
 //
 // A commit's metadata holds up to 4,000 characters of progress beyond the first unhandled message.
-// That is enough for a few hundred waiting keys, and avoids a database table.
+// That is enough for a few hundred waiting keys.
 //
 //   - If offset.metadata.max.bytes is below 4,000, the subscriber logs a warning and commits less
 //     metadata, so more is redelivered after a restart.
@@ -37,8 +37,11 @@
 //     ignores the metadata and delivers everything from that offset.
 //   - If the committed offset is beyond the end of the log, it logs an error and reads the
 //     partition from its start. The inbox drops the duplicates.
-//   - If the group has no offset and the log starts above 0, it logs a warning: either the group is
-//     new, or its offsets expired and it may have missed events.
+//   - If the brokers have lost messages that the group has read, others take their offsets. A
+//     commit therefore has the leader epoch of the last record received, whose end in the log shows
+//     where the loss began. The partition's handlers finish, and it is read again from there.
+//   - If the group has no offset, it compares the log's start with its position in the store. If it
+//     has neither and the log starts above 0, it logs a warning, because it may have missed events.
 //   - If the topic was deleted and recreated, it rejoins after five seconds.
 //   - If another producer uses transactions, an open one delays later records.
 //

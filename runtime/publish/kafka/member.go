@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/consumed"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -123,6 +124,7 @@ func (m *member) assigned(
 	ctx context.Context, client *kgo.Client, fetched *kmsg.OffsetFetchResponse,
 ) error {
 	var partitions []*partition
+	stored := m.positions().Read(ctx)
 	for _, group := range fetched.Groups {
 		for _, topic := range group.Topics {
 			for _, from := range topic.Partitions {
@@ -130,6 +132,9 @@ func (m *member) assigned(
 				if from.ErrorCode == 0 {
 					p := newPartition(at, from, m.log).withScheme(m.parts.KeyScheme(at.topic))
 					p.env = env.From(m.ctx)
+					if position, ok := stored[at.source()]; ok {
+						p.stored = &position
+					}
 					partitions = append(partitions, p)
 				}
 			}
@@ -154,6 +159,7 @@ func (m *member) begin(p *partition) {
 	m.mu.Lock()
 	m.partitions[p.place] = p
 	m.mu.Unlock()
+	m.positions().Track(p.source(), p.position)
 	go func() {
 		defer close(p.ended)
 		if err := m.parts.RunPart(ctx, p); err != nil {
@@ -186,11 +192,23 @@ func (m *member) these(named map[string][]int32) []*partition {
 
 func (m *member) forget(client *kgo.Client, named map[string][]int32) {
 	client.ResumeFetchPartitions(named) // or they would be paused when they are back
+	m.release(m.these(named))
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.partitions, func(at place, _ *partition) bool {
 		return slices.Contains(named[at.topic], at.number)
 	})
+}
+
+func (m *member) positions() *consumed.Keeper { return env.From(m.ctx).Positions }
+
+// release saves the positions of partitions that have ended.
+func (m *member) release(partitions []*partition) {
+	var sources []string
+	for _, p := range partitions {
+		sources = append(sources, p.source())
+	}
+	m.positions().Release(m.ctx, sources...)
 }
 
 // waitForBrokers returns once one answers, or the member ends. Until then the client would not
@@ -221,13 +239,13 @@ func (m *member) poll(client *kgo.Client) {
 		ctx, cancel := context.WithTimeout(m.ctx, pollWait)
 		fetches := client.PollFetches(ctx)
 		cancel()
-		fetches.EachPartition(m.receive)
+		fetches.EachPartition(func(f kgo.FetchTopicPartition) { m.receive(client, f) })
 		m.steer(client)
 		client.AllowRebalance()
 	}
 }
 
-func (m *member) receive(f kgo.FetchTopicPartition) {
+func (m *member) receive(client *kgo.Client, f kgo.FetchTopicPartition) {
 	at := place{f.Topic, f.Partition}
 	if f.Err != nil {
 		m.report(at, f.Err)
@@ -238,7 +256,7 @@ func (m *member) receive(f kgo.FetchTopicPartition) {
 	if p == nil {
 		return
 	}
-	if loss := p.lossIn(f.FetchPartition); loss != nil {
+	if loss := p.findLoss(m.ctx, client, f.FetchPartition); loss != nil {
 		end([]*partition{p}) // since the offsets of what is lost are given to others
 		p = p.after(loss, m.log)
 		m.begin(p)
@@ -275,8 +293,8 @@ func (m *member) steer(client *kgo.Client) {
 	for _, p := range all {
 		_, own := p.readAhead()
 		maxBytes := max(m.maxHeld/4-(total-own), m.maxHeld/4/len(all))
-		if offset, ok := p.readAgain(); ok {
-			offsets.add(p.place, kgo.EpochOffset{Epoch: -1, Offset: offset})
+		if from, ok := p.readAgain(); ok {
+			offsets.add(p.place, from)
 		}
 		switch before := slices.Contains(paused[p.topic], p.number); {
 		case p.hasEnough(before, maxBytes) == before:

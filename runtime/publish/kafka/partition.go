@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker"
+	"github.com/outboxgen/outboxgen/internal/runtime/consumed"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/publish/kafka/internal/progress"
@@ -31,7 +32,8 @@ const (
 type partition struct {
 	place
 	log        *slog.Logger
-	env        env.Env // receives the losses
+	env        env.Env            // receives the losses
+	stored     *consumed.Position // when it was assigned, if the store had one
 	subscriber *subscribe.Subscriber
 	room       int                // bytes of blocked successors that stay in memory; 0 for any
 	scheme     string             // prefixes commit metadata; see Subscriber.KeyScheme
@@ -51,7 +53,7 @@ type partition struct {
 	newFirst  bool                 // new messages have their turn
 	full      bool                 // it was logged that nothing is read since too much waits
 	rewind    int64                // where the client has to read again, or -1
-	epoch     int32                // the greatest of a leader whose record was looked at
+	epoch     int32                // the greatest of a leader whose record was received
 	expected  int64                // the offset that the client should fetch next
 	fitted    bool                 // the commit has been checked against the log's bounds
 	committed commit
@@ -127,21 +129,24 @@ func (p *partition) receive(f kgo.FetchPartition) {
 		p.fit(max(0, f.LogStartOffset), f.HighWatermark)
 	}
 	if p.rewind < 0 && len(f.Records) > 0 {
-		p.expected = f.Records[len(f.Records)-1].Offset + 1
+		last := f.Records[len(f.Records)-1]
+		p.expected = last.Offset + 1
+		p.epoch = max(p.epoch, last.LeaderEpoch)
 		p.fetched = append(p.fetched, f)
 	}
 }
 
 // readAgain returns from where the client has to read again, if it has to. Until it is called,
-// nothing is received: it would come twice.
-func (p *partition) readAgain() (offset int64, ok bool) {
+// nothing is received: it would come twice. With the epoch, the client notices a later loss.
+func (p *partition) readAgain() (from kgo.EpochOffset, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	offset, p.rewind = p.rewind, -1
-	if offset >= 0 {
-		p.expected = offset
+	from = kgo.EpochOffset{Epoch: p.epoch, Offset: p.rewind}
+	p.rewind = -1
+	if from.Offset >= 0 {
+		p.expected = from.Offset
 	}
-	return offset, offset >= 0
+	return from, from.Offset >= 0
 }
 
 // hasEnough reports whether the client should pause the partition, or keep it paused.
@@ -281,12 +286,6 @@ func (p *partition) nextRecord() *kgo.Record {
 	p.truncate(f.LogStartOffset)
 	f.LogStartOffset = 0
 	r := f.Records[0]
-	// A later leader writes behind all that was read, unless some of that is lost.
-	if p.epoch >= 0 && r.LeaderEpoch > p.epoch && p.progress.Cut(r.Offset) {
-		p.log.Error("brokers have lost messages that were read", "first offset", r.Offset)
-		p.env.ReportLoss(p.topic, lostByBrokers)
-	}
-	p.epoch = max(p.epoch, r.LeaderEpoch)
 	if f.Records = f.Records[1:]; len(f.Records) == 0 {
 		p.fetched = p.fetched[1:]
 	}

@@ -101,8 +101,8 @@ func TestWhatWasUnderWayIsDroppedWhenTheLogIsReadAgain(t *testing.T) {
 	}
 	p.receive(fetched(t, end, end+1))
 	left := int64(1 + len(successors))
-	if offset, ok := p.readAgain(); !ok || offset != left {
-		t.Fatalf("reads again from %d, %v, want %d", offset, ok, left)
+	if from, ok := p.readAgain(); !ok || from.Offset != left {
+		t.Fatalf("reads again from %d, %v, want %d", from.Offset, ok, left)
 	}
 	p.receive(fetched(t, left, end+1))
 	rest, _ := p.take(end)

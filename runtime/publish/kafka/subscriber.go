@@ -37,8 +37,8 @@ import (
 // the log, the subscriber logs an error and reads the partition from its start.
 //
 // A message that is not handled within the topic's retention is lost. Run logs an error, and in a
-// service it also raises an alert. If the group's offsets have expired too, it looks like a new
-// group, and a warning is logged instead.
+// service it also raises an alert. If the group's offsets have expired too, the position that a
+// service keeps in its store reveals the loss. Without one, the group looks new, and Run warns.
 type subscriber struct {
 	options []kgo.Opt
 	config  subscribe.Config
@@ -163,6 +163,7 @@ func (s *subscriber) runMember(running context.Context) error {
 
 	m.poll(client)
 	end(m.all()) // while the member still sends heartbeats
+	m.release(m.all())
 	leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 	defer cancel()
 	if err := client.LeaveGroupContext(leaving); err != nil {

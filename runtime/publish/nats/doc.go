@@ -36,6 +36,22 @@
 // stays in memory until its retry, up to 1,000 of them, and at shutdown the unstarted messages are
 // returned in order.
 //
+// # Expired and lost messages
+//
+// A reader keeps its own position, which a service saves in its store. It compares that with the
+// stream when it starts, after a reconnection or a pause, and at least every 10 s.
+//
+//   - A stream whose first message is beyond the position has removed unhandled messages. If it has
+//     other subjects too, they may all have been those of other consumers. That is reported only if
+//     the stream's limits have overtaken a position, which they cannot while the consumer keeps up.
+//   - A killed replica's position is up to 5 s old. If the consumer then stays down until those
+//     messages expire, it reports a loss although it may have handled them.
+//   - The position includes the time of the stream's last message. A later message with that
+//     sequence or an earlier one shows that the server has lost messages, as in a power failure.
+//     This relies on the server's clock not going back.
+//   - After such a loss, the partition restarts. If the durable is still ahead, the new reader takes
+//     the messages between from the stream by sequence, before any that the durable delivers.
+//
 // # How partitions move
 //
 //   - When a replica starts or stops, a partition moves once its running handlers have finished

@@ -93,7 +93,7 @@ func EnsureConsumer(
 	if err != nil {
 		return nil, err
 	}
-	return connected{consumer, js}, nil
+	return consumer, nil
 }
 
 // compareDurable lists the problems of an existing consumer. The consumer is usable unless reading

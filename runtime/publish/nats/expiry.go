@@ -3,67 +3,91 @@ package outboxnats
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/consumed"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 )
 
-// expiry schedules a source's checks for unread messages that the stream's limits have removed.
-type expiry struct {
-	mu       sync.Mutex
-	maxAge   time.Duration // at the last check
-	caughtUp time.Time     // when the last pull began that found no further messages
-	next     time.Time     // the earliest time of the next check
+// shortestLife returns for how long a stream's limits keep a message at least, or 0 without limits.
+// A size limit can remove a message of any age, and counts as a second.
+func shortestLife(c jetstream.StreamConfig) time.Duration {
+	if len(streamLimits(c)) > 0 {
+		return min(cmp.Or(c.MaxAge, time.Second), time.Second)
+	}
+	return c.MaxAge
 }
 
-func (e *expiry) noteCaughtUp(at time.Time) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.caughtUp = at
+// inspectionInterval keeps the position well ahead of the stream's limits.
+func inspectionInterval(c jetstream.StreamConfig) time.Duration {
+	const longest = 10 * time.Second
+	return min(cmp.Or(shortestLife(c)/10, longest), longest)
 }
 
-// reportExpired reports a loss if the stream has dropped messages beyond the consumer's position.
-// It must run before a pull, which moves that position. A consumer that keeps up is not checked.
-func (s *source) reportExpired(ctx context.Context) {
-	e := &s.expiry
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if time.Now().Before(e.next) || time.Since(e.caughtUp) < e.maxAge {
-		return
-	}
-	c, err := s.info(ctx)
-	if err != nil {
-		return // the pull reports it
-	}
-	e.next = time.Now().Add(10 * time.Minute)
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	stream, err := s.js.Stream(ctx, s.stream)
-	if err != nil {
-		return // a subscriber does not need the right to read the stream's info
+// getsEveryMessage reports whether the stream has only messages of this consumer.
+func (s *source) getsEveryMessage(c jetstream.StreamConfig) bool {
+	hasOtherSubjects := c.Mirror != nil || len(c.Sources) > 0 || c.SubjectTransform != nil ||
+		len(uncovered(s.filters, c.Subjects)) > 0
+	return !hasOtherSubjects || slices.Contains(s.filters, ">")
+}
+
+// removesOnlyByLimits reports whether it is a stream's limits that move its first sequence. Under
+// another policy, acknowledgements do that too. Without limits, only an operator does.
+func removesOnlyByLimits(c jetstream.StreamConfig) bool {
+	return shortestLife(c) > 0 && c.Retention == jetstream.LimitsPolicy
+}
+
+// reportExpiredAtStart reports a loss if messages that the consumer may not have handled have left
+// the stream since its previous reader. It returns the first message that may be unhandled.
+func (r *reader) reportExpiredAtStart(
+	ctx context.Context, durable *jetstream.ConsumerInfo, stream *jetstream.StreamInfo,
+	previous *consumed.Position,
+) (unhandled uint64) {
+	config, first := stream.Config, stream.State.FirstSeq
+	unhandled = max(durable.Delivered.Stream, r.floor) + 1
+	var isLoss bool
+	if previous == nil {
+		// A gap in a shared stream says nothing, because the durable does not count skipped messages.
+		hasOutlivedMessages := config.MaxAge > 0 && time.Since(durable.Created) > config.MaxAge
+		isNew := durable.Delivered.Consumer == 0 && !hasOutlivedMessages
+		isLoss = r.getsEveryMessage(config) && !isNew
+	} else {
+		// A replica that saves no position, such as one of an earlier release, may have read on.
+		isOutdated := durable.Delivered.Stream > uint64(previous.LastRead) &&
+			durable.AckFloor.Stream >= first
+		unhandled = max(unhandled, uint64(previous.Unhandled))
+		if removesOnlyByLimits(config) && !isOutdated {
+			unhandled = uint64(previous.Unhandled)
+		}
+		isLoss = r.getsEveryMessage(config) || removesOnlyByLimits(config)
 	}
 
-	config, first := stream.CachedInfo().Config, stream.CachedInfo().State.FirstSeq
-	hasSizeLimit := len(streamLimits(config)) > 0
-	if config.MaxAge == 0 && !hasSizeLimit || config.Retention != jetstream.LimitsPolicy {
-		return // under other policies, acknowledgements also remove messages
+	if isLoss && first > unhandled {
+		r.reportLoss(ctx, unhandled, first-1)
 	}
-	e.maxAge = config.MaxAge
-	if hasSizeLimit { // which can remove a message of any age
-		e.maxAge = min(cmp.Or(config.MaxAge, time.Second), time.Second)
-	}
-	e.next = time.Now().Add(min(e.maxAge/10, 10*time.Second))
+	return unhandled
+}
 
-	unread := max(c.Delivered.Stream, s.floor) + 1
-	hasOutlivedMessages := config.MaxAge > 0 && time.Since(c.Created) > config.MaxAge
-	if first > unread && (c.Delivered.Consumer > 0 || hasOutlivedMessages) {
-		const cause = "messages expired before the consumer read them"
-		s.log.ErrorContext(ctx, "outboxnats: "+cause+", so events may be lost; raise the "+
-			"stream's MaxAge or size limit", "durable", s.name, "from", unread, "to", first-1)
-		env.From(ctx).ReportLoss(strings.Join(filters(c.Config), ", "), cause)
+// reportExpired reports a loss if the stream's limits have overtaken a running reader. That cannot
+// happen to one that has recently found no further messages.
+func (r *reader) reportExpired(ctx context.Context, stream *jetstream.StreamInfo) {
+	config, removed := stream.Config, max(stream.State.FirstSeq, 1)-1
+	passed := r.position.pass(removed)
+	life := shortestLife(config)
+	isBehind := life > 0 && time.Since(r.drained) >= life
+	isLoss := r.getsEveryMessage(config) || removesOnlyByLimits(config)
+	if isBehind && isLoss && removed > passed {
+		r.reportLoss(ctx, passed+1, removed)
 	}
+}
+
+func (s *source) reportLoss(ctx context.Context, from, to uint64) {
+	const cause = "messages expired before the consumer handled them"
+	s.log.ErrorContext(ctx, "outboxnats: "+cause+", so events may be lost; raise the "+
+		"stream's MaxAge or size limit", "durable", s.name, "from", from, "to", to)
+	env.From(ctx).ReportLoss(strings.Join(s.filters, ", "), cause)
 }

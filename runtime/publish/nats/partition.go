@@ -1,6 +1,7 @@
 package outboxnats
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -80,7 +81,8 @@ func layoutOf(
 		if info == nil {
 			return layout{}
 		}
-		floor := max(info.AckFloor.Stream, max(info.Config.OptStartSeq, 1)-1)
+		// After a loss of messages, the server can move a consumer to before its start.
+		floor := cmp.Or(info.AckFloor.Stream, max(info.Config.OptStartSeq, 1)-1)
 		if info.NumAckPending == 0 {
 			floor = max(floor, info.Delivered.Stream)
 		}
@@ -125,7 +127,7 @@ func (s *OrderedSubscriber) ensurePartitions(
 		if err != nil {
 			return err
 		}
-		source := newSource(consumer, orderedPullWait, s.log)
+		source := newSource(js, s.stream, consumer, s.log)
 		source.floor = s.floor
 		s.partitions = append(s.partitions, source)
 	}

@@ -15,31 +15,8 @@ import (
 // maxLatency is how long an overdue pull waits for a round trip to the server.
 const maxLatency = 10 * time.Second
 
-// connected is a consumer from EnsureConsumer. A jetstream.Consumer hides its connection.
-type connected struct {
-	jetstream.Consumer
-	js jetstream.JetStream
-}
-
-// fetch pulls with the client's Fetch, which drops messages that arrive over a second late. The
-// server redelivers those only after AckWait.
-func (s *source) fetch(n int, receive func(message)) error {
-	began, some := time.Now(), false
-	batch, err := s.consumer.Fetch(n, jetstream.FetchMaxWait(s.maxWait))
-	if err != nil {
-		return err
-	}
-	for msg := range batch.Messages() {
-		receive(msg)
-		some = true
-	}
-	if batch.Error() == nil && !some && time.Since(began) >= s.maxWait+pullGrace {
-		return subscribe.ErrNoAnswer
-	}
-	return batch.Error()
-}
-
-// request is like fetch, but survives a slow connection or a paused process.
+// request pulls up to n messages. The client's Fetch would drop those that arrive over a second
+// late, as on a slow connection, and the server would redeliver them only after AckWait.
 func (s *source) request(n int, receive func(message)) error {
 	conn, replies := s.js.Conn(), make(chan *nats.Msg, n+1)
 	sub, err := conn.ChanSubscribe(conn.NewInbox(), replies)

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/outboxgen/outboxgen/internal/runtime/consumed"
 )
 
 const (
@@ -28,13 +30,15 @@ const (
 // and go. All its methods run on one goroutine.
 type replica struct {
 	*OrderedSubscriber
-	id       string
-	group    group
-	readers  map[int]*reader
-	ended    chan readerResult
-	declined map[int]refusal
-	echoed   time.Time // when the replica last received its own heartbeat
-	joined   time.Time // since when it has received them without a break
+	id      string
+	group   group
+	readers map[int]*reader
+	ended   chan readerResult
+	// positions has those of ended readers, until their partitions move to another replica.
+	positions map[int]*consumed.Position
+	declined  map[int]refusal
+	echoed    time.Time // when the replica last received its own heartbeat
+	joined    time.Time // since when it has received them without a break
 }
 
 type readerResult struct {
@@ -53,7 +57,7 @@ func newReplica(s *OrderedSubscriber) *replica {
 	return &replica{
 		OrderedSubscriber: s, id: fmt.Sprintf("%016x-%s", time.Now().UnixNano(), rand.Text()),
 		group: group{}, readers: map[int]*reader{}, declined: map[int]refusal{},
-		ended: make(chan readerResult),
+		ended: make(chan readerResult), positions: map[int]*consumed.Position{},
 	}
 }
 
@@ -74,6 +78,9 @@ func (r *replica) run(ctx context.Context) error {
 		case msg := <-heartbeats:
 			r.hear(ctx, msg)
 		case result := <-r.ended:
+			if position, isKnown := r.readers[result.partition].position.current(); isKnown {
+				r.positions[result.partition] = &position
+			}
 			delete(r.readers, result.partition)
 			err = cmp.Or(err, result.err)
 			r.announce(ctx)
@@ -157,9 +164,11 @@ func (r *replica) rebalance(ctx context.Context) {
 		switch current := r.readers[p]; {
 		case current != nil && owner != r.id:
 			current.stop()
+		case owner != r.id:
+			delete(r.positions, p)
 		case current == nil && owner == r.id && !r.group.isOwned(p):
 			reading, stop := context.WithCancel(ctx)
-			started := newReader(r.OrderedSubscriber, p, stop)
+			started := newReader(r.OrderedSubscriber, p, r.positions[p], stop)
 			r.readers[p] = started
 			r.announce(ctx)
 			r.log.InfoContext(ctx, "outboxnats: reading a partition", "durable", started.name)

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -20,8 +21,7 @@ import (
 )
 
 const (
-	// pullGrace is how late the end of a pull may be. After a second the client gives up without
-	// reporting an error.
+	// pullGrace is how late the end of a pull may be.
 	pullGrace = 900 * time.Millisecond
 	// requestTimeout bounds other requests of a running subscriber.
 	requestTimeout = 2 * time.Second
@@ -32,31 +32,39 @@ const (
 
 // source pulls messages from a consumer.
 type source struct {
-	name, stream string
-	js           jetstream.JetStream // nil unless the consumer came from EnsureConsumer
-	log          *slog.Logger
-	floor        uint64 // messages up to this sequence were handled by other consumers
-	expiry       expiry
-	progress     broker.Progress
-	consumer     jetstream.Consumer
-	ackWait      time.Duration
-	maxWait      time.Duration // of one pull
-	maxFetch     int           // messages in one pull
-	infoMu       sync.Mutex    // Consumer.Info is not safe for concurrent use
+	name, stream   string
+	filters        []string
+	js             jetstream.JetStream
+	stored         jetstream.Stream // for reading messages by sequence
+	positionSource string
+	log            *slog.Logger
+	floor          uint64 // messages up to this sequence were handled by other consumers
+	progress       broker.Progress
+	consumer       jetstream.Consumer
+	ackWait        time.Duration
+	maxWait        time.Duration // of one pull
+	maxFetch       int           // messages in one pull
+	infoMu         sync.Mutex    // Consumer.Info is not safe for concurrent use
+
+	isGetDenied     atomic.Bool // the user may not read messages by sequence
+	unreadableSince time.Time   // since when that has failed; belongs to the current reader
 }
 
-func newSource(consumer jetstream.Consumer, maxWait time.Duration, log *slog.Logger) *source {
-	c := consumer.CachedInfo().Config
+func newSource(
+	js jetstream.JetStream, stream jetstream.Stream, consumer jetstream.Consumer, log *slog.Logger,
+) *source {
+	info := consumer.CachedInfo()
+	c := info.Config
 	ackWait := c.AckWait
 	for _, wait := range c.BackOff {
 		ackWait = min(ackWait, wait)
 	}
-	ensured, _ := consumer.(connected)
 	return &source{
-		js: ensured.js, stream: consumer.CachedInfo().Stream, log: log,
-		name: consumer.CachedInfo().Name, consumer: consumer, ackWait: ackWait,
-		maxWait:  min(maxWait, cmp.Or(c.MaxRequestExpires, maxWait)),
-		maxFetch: cmp.Or(c.MaxRequestBatch, math.MaxInt),
+		js: js, stream: info.Stream, stored: stream, log: log,
+		name: info.Name, filters: filters(c), consumer: consumer, ackWait: ackWait,
+		positionSource: positionSource(info.Stream, stream.CachedInfo().Created, info.Name),
+		maxWait:        min(orderedPullWait, cmp.Or(c.MaxRequestExpires, orderedPullWait)),
+		maxFetch:       cmp.Or(c.MaxRequestBatch, math.MaxInt),
 	}
 }
 
@@ -70,39 +78,55 @@ func (s *source) info(ctx context.Context) (*jetstream.ConsumerInfo, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	info, err := s.consumer.Info(ctx)
-	switch {
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, nats.ErrTimeout):
+	return info, infoError("consumer", err)
+}
+
+// streamInfo returns the stream's state, or an error as described at subscribe.Source.
+func (s *source) streamInfo(ctx context.Context) (*jetstream.StreamInfo, error) {
+	limited, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	stream, err := s.js.Stream(limited, s.stream)
+	if err != nil {
+		return nil, infoError("stream", err)
+	}
+
+	// Without a leader, a replica answers that may be behind.
+	info := stream.CachedInfo()
+	if info.Config.Replicas > 1 && info.Cluster != nil && info.Cluster.Leader == "" {
+		waits.Sleep(ctx, s.maxWait)
 		return nil, subscribe.ErrNoAnswer
-	case isAny(err, closed), isAny(err, missing):
-		return nil, fmt.Errorf("outboxnats: consumer info: %w: %w", subscribe.ErrConsumerGone, err)
-	case err != nil:
-		return nil, fmt.Errorf("outboxnats: consumer info: %w", err)
 	}
 	return info, nil
 }
 
-// pull passes up to n messages to receive. Its errors are those of subscribe.Source.
-func (s *source) pull(ctx context.Context, n int, receive func(message)) error {
-	defer waits.Watch(ctx, "NATS pull", stallLimit).Done()
-	fetch := s.fetch
-	if s.js != nil {
-		s.reportExpired(ctx)
-		fetch = s.request
-	}
-	began, wanted := time.Now(), min(n, s.maxFetch)
-	err := fetch(wanted, func(msg message) { wanted--; receive(msg) })
+func infoError(kind string, err error) error {
 	switch {
 	case err == nil:
-		if wanted > 0 {
-			s.expiry.noteCaughtUp(began)
-		}
 		return nil
-	case isAny(err, []error{subscribe.ErrNoAnswer, jetstream.ErrConsumerLeadershipChanged}):
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, nats.ErrTimeout):
 		return subscribe.ErrNoAnswer
-	case isAny(err, closed), errors.Is(err, nats.ErrNoResponders) && s.isGone(ctx):
-		return fmt.Errorf("outboxnats: pull: %w: %w", subscribe.ErrConsumerGone, err)
+	case isAny(err, closed), isAny(err, missing):
+		return fmt.Errorf("outboxnats: %s info: %w: %w", kind, subscribe.ErrConsumerGone, err)
 	default:
-		return fmt.Errorf("outboxnats: pull: %w", err)
+		return fmt.Errorf("outboxnats: %s info: %w", kind, err)
+	}
+}
+
+// pull passes up to n messages to receive, and reports whether the server had no more. Its errors
+// are those of subscribe.Source.
+func (s *source) pull(ctx context.Context, n int, receive func(message)) (isDrained bool, _ error) {
+	defer waits.Watch(ctx, "NATS pull", stallLimit).Done()
+	wanted := min(n, s.maxFetch)
+	err := s.request(wanted, func(msg message) { wanted--; receive(msg) })
+	switch {
+	case err == nil:
+		return wanted > 0, nil
+	case isAny(err, []error{subscribe.ErrNoAnswer, jetstream.ErrConsumerLeadershipChanged}):
+		return false, subscribe.ErrNoAnswer
+	case isAny(err, closed), errors.Is(err, nats.ErrNoResponders) && s.isGone(ctx):
+		return false, fmt.Errorf("outboxnats: pull: %w: %w", subscribe.ErrConsumerGone, err)
+	default:
+		return false, fmt.Errorf("outboxnats: pull: %w", err)
 	}
 }
 

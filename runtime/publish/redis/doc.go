@@ -51,6 +51,10 @@
 // there. A consumer that has had pending entries for a whole retention period may then report a
 // false loss.
 //
+// A server that loses its last writes loses the group's later moves with them, because one file has
+// both. Only a running replica can then be ahead of the stream. Its next read finds that the group
+// has moved back, and it starts again with the group's first pending entry.
+//
 // # Limits
 //
 //   - The verify command reads the settings of primaries, so give their replicas the same ones. If

@@ -36,11 +36,16 @@ type session struct {
 
 	// These belong to Fetch.
 	cursor   string // the last entry that this session has received
+	position string // the last entry that it has seen the group pass
 	isAtEnd  bool   // the last read reached the end of the stream
 	failures int    // of reads in a row
 
 	held     atomic.Int64 // entries whose acknowledgement the server has not confirmed
 	hasMoved atomic.Bool  // entries have been acknowledged since save.lua last ran
+	// isRewound is set once the server has lost entries that the session received. Other entries can
+	// get their ids if the server's clock has gone back, so nothing more is acknowledged.
+	isRewound atomic.Bool
+
 	mu       sync.Mutex
 	handled  []string      // entries to acknowledge
 	wakeAcks chan struct{} // has an element if there may be any
@@ -53,7 +58,9 @@ func (r *reader) runSession(ctx context.Context) error {
 	defer stopDraining()
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
-	s := &session{reader: r, end: end, cursor: "0-0", wakeAcks: make(chan struct{}, 1)}
+	s := &session{
+		reader: r, end: end, cursor: "0-0", position: "0-0", wakeAcks: make(chan struct{}, 1),
+	}
 
 	var background sync.WaitGroup
 	background.Go(func() { s.keepLease(draining) })
@@ -75,7 +82,10 @@ func (r *reader) runSession(ctx context.Context) error {
 
 // endIfRefused ends the session if err shows that repeating a request would not help.
 func (s *session) endIfRefused(err error) {
-	if isRefusal(err) || hasReply(err, "TAKEN", "FORGOTTEN", "NOGROUP") {
+	if hasReply(err, "REWOUND", "NOGROUP") {
+		s.isRewound.Store(true)
+	}
+	if isRefusal(err) || hasReply(err, "TAKEN", "FORGOTTEN", "REWOUND", "NOGROUP") {
 		s.end(err)
 	}
 }
@@ -119,7 +129,7 @@ func (s *session) acknowledge(ctx context.Context) error {
 	s.mu.Lock()
 	ids := s.handled // later ones are only appended
 	s.mu.Unlock()
-	if len(ids) == 0 {
+	if len(ids) == 0 || s.isRewound.Load() {
 		return nil
 	}
 
@@ -157,6 +167,7 @@ func (s *session) Fetch(ctx context.Context, _ int, deliver func(*subscribe.Deli
 	entries := reply[1].([]any)
 	lost := reply[2].(int64)
 	s.isAtEnd = reply[3].(int64) == 1
+	s.position = reply[4].(string)
 
 	if lost > 0 {
 		s.reportLoss(ctx, "another program removed entries that the consumer had not acknowledged",
@@ -184,7 +195,8 @@ func (s *session) read(ctx context.Context) ([]any, error) {
 		}
 	}
 	held := s.held.Load()
-	return s.server.run(ctx, readScript, s.subject, s.token, s.cursor, held, lossTime()).Slice()
+	args := []any{s.token, s.cursor, held, lossTime(), s.position}
+	return s.server.run(ctx, readScript, s.subject, args...).Slice()
 }
 
 func (s *session) deliveryOf(entry []any) *subscribe.Delivery {

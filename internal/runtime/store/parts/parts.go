@@ -8,6 +8,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/consumed"
 	"github.com/outboxgen/outboxgen/internal/runtime/handlertx"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/consumerstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
@@ -29,6 +30,8 @@ type Store struct {
 
 	Inbox consumerstore.Store
 	Lone  consumerstore.LoneMessages
+	// Consumed has the consumers' positions at their brokers.
+	Consumed consumed.Store
 	// Slots divides the pool between the handlers. It is nil on SQLite.
 	Slots *handlertx.Slots
 

@@ -46,6 +46,7 @@ func New(c *Catalogue, instance *eventstore.Instance, e Engine, generated any) *
 
 	if c.Settings.HasConsumers {
 		p.Inbox, p.Lone, p.Copier = inbox{s}, inbox{s}, inbox{s}
+		p.Consumed = inbox{s}
 	}
 	if c.Settings.HasJobs {
 		p.Jobs = e.Jobs()

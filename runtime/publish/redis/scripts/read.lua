@@ -1,6 +1,8 @@
 -- Delivers a group's next entries after the cursor. Returns the next cursor, the entries, the
--- number of entries that were found to be lost, and 1 if the group has reached the stream's end.
+-- number of entries that were found to be lost, 1 if the group has reached the stream's end, and
+-- the group's position, as far as the session has seen it.
 local lease, token, cursor, held = KEYS[2], ARGV[2], ARGV[3], tonumber(ARGV[4])
+local position = ARGV[6]
 local maxEntries, maxBytes = 128, 2 ^ 20 -- a read ends with the entry that reaches either
 
 local owner = redis.call('GET', lease)
@@ -18,6 +20,14 @@ local function add(entry, deliveries)
   end
 end
 
+local function isBefore(id, other)
+  local difference = milliseconds(id) - milliseconds(other)
+  if difference == 0 then
+    difference = tonumber(string.match(id, '%d+$')) - tonumber(string.match(other, '%d+$'))
+  end
+  return difference < 0
+end
+
 -- finish makes a second write, so that a restart keeps either all of the group's moves or none of
 -- them; see "Restarts" in ../doc.go.
 local function finish(atEnd)
@@ -25,7 +35,7 @@ local function finish(atEnd)
   if lost > 0 then
     recordLoss('entries were removed before it had acknowledged them (' .. lost .. ')', ARGV[5])
   end
-  return {cursor, entries, lost, atEnd and 1 or 0}
+  return {cursor, entries, lost, atEnd and 1 or 0, position}
 end
 
 local pending = redis.call('XPENDING', stream, groupName, '(' .. cursor, '+', maxEntries)
@@ -46,7 +56,9 @@ if #pending > 0 then
 end
 
 local group = groups()[groupName]
-if group.pending > held then
+if isBefore(group['last-delivered-id'], position) then
+  return redis.error_reply('REWOUND the group has moved back, as after a power failure')
+elseif group.pending > held then
   return redis.error_reply('FORGOTTEN the server has lost acknowledgements, as in a failover')
 end
 
@@ -60,10 +72,11 @@ while #entries < maxEntries and bytes < maxBytes and not atEnd do
     add(reply[1][2][1], 1)
   end
 end
+position = cursor
 
 -- XINFO STREAM copies the first and last entries, which an idle consumer must not do every second.
 if #entries == 0 and group.lag == 0 and group['entries-read'] and redis.call('XLEN', stream) > 0 then
-  return {cursor, entries, 0, 1}
+  return {cursor, entries, 0, 1, position}
 end
 
 -- The group has passed every entry that was added, except for at most those that remain after this
