@@ -63,7 +63,7 @@ var (
 var withoutEvents = []string{
 	"outbox_meta", "outbox_schema", "outbox_relay", "outbox_shard", "outbox_retention",
 	"outbox_action", "inbox_attempt", "idempotency_key", "job", "job_control",
-	"inbox_hold", "inbox_backoff", "inbox_horizon", "job_hold", "job_tracked",
+	"inbox_hold", "inbox_backoff", "inbox_horizon", "inbox_position", "job_hold", "job_tracked",
 }
 
 // stateOfTable is the state in which the events of a table are. Those of outbox have several, which

@@ -142,6 +142,8 @@ var unswept = map[string]string{
 	"EndDelay": inUsersTests, "EndHoldingDelay": inUsersTests,
 
 	"NameStore": withStores, "SaveStoreList": withStores,
+
+	"SaveInboxPosition": "only the subscribers of NATS and Kafka make it, outside any transaction",
 }
 
 const (

@@ -51,6 +51,7 @@ func TestInbox[Tx any](t *testing.T, open func(t *testing.T) InboxHarness[Tx]) {
 		"a redispatch makes due what the event caused": (*consuming[Tx]).testRedispatch,
 		"effects happen once under failures":           (*consuming[Tx]).testEffectsOnce,
 		"a relay needs no broker for its own process":  (*consuming[Tx]).testWithoutBroker,
+		"each consumer has its own positions":          (*consuming[Tx]).testPositions,
 	})
 }
 

@@ -163,6 +163,9 @@ func (n *node) failure() error {
 	}
 }
 
+// DataDir returns the directory of a broker's logs. It needs Config.Processes.
+func (c *Cluster) DataDir(id int) string { return c.nodes[id].path }
+
 // Kill kills a broker by its ID, which is its index in Addresses. Kill, Stop and Restart need
 // Config.Processes, and must not run concurrently with other methods.
 func (c *Cluster) Kill(id int) {
