@@ -13,6 +13,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/connbudget"
 	"github.com/outboxgen/outboxgen/internal/runtime/multistore"
+	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/stores"
@@ -147,6 +148,8 @@ func (st *Store) identify(ctx context.Context, migrating bool) (err error) {
 		}
 		return err
 	case isUnmigrated(fault), !errors.Is(fault, outbox.ErrUnusable):
+		return err
+	case !migrating && operation.MayReadDespite(st.Store, fault):
 		return err
 	case migrating && st.Identity.Name != "" && !errors.Is(fault, eventstore.ErrImitation):
 		return nil // a migration may rename the service, and a rollback finds newer tables

@@ -112,13 +112,18 @@ func ParseType(text string) (string, int32, error) {
 // could not use the connection.
 func Now(ctx context.Context, o *parts.Store, warn func(error)) (time.Time, error) {
 	now, err := NowInService(ctx, o, warn)
-	// MySQL's store refuses every write by itself while a setting is unsuitable.
-	_, isSetting := errors.AsType[eventstore.RefusedSetting](err)
-	if handlertx.IsReadOnly(err) || isSetting && o.MySQL != nil {
+	if MayReadDespite(o, err) {
 		warn(err)
 		return time.Now(), nil
 	}
 	return now, err
+}
+
+// MayReadDespite reports whether an error of Inspect stops only writes. While a setting of MySQL is
+// unsuitable, the store itself refuses every write.
+func MayReadDespite(o *parts.Store, err error) bool {
+	_, isSetting := errors.AsType[eventstore.RefusedSetting](err)
+	return handlertx.IsReadOnly(err) || isSetting && o.MySQL != nil
 }
 
 // NowInService is like Now, but fails on a PostgreSQL standby, which has no processes' reports.
