@@ -30,9 +30,9 @@ type reading struct {
 	*testing.T
 	*world
 	consumedtest.Service
-	dir     string // has the server's files
-	config  outboxnats.OrderedConfig
-	handled record
+	dir          string // has the server's files
+	config       outboxnats.OrderedConfig
+	handled, log record
 }
 
 func newReading(t *testing.T, stream jetstream.StreamConfig) *reading {
@@ -43,12 +43,11 @@ func newReading(t *testing.T, stream jetstream.StreamConfig) *reading {
 	r.stream, err = r.js.CreateStream(t.Context(), stream)
 	check(t, err)
 
-	var log record
 	r.config.Consumer.FilterSubject = "orders.placed"
-	r.config.Subscriber.Logger = log.logger(slog.LevelInfo)
+	r.config.Subscriber.Logger = r.log.logger(slog.LevelInfo)
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Log(strings.Join(log.all(), ""))
+			t.Log(strings.Join(r.log.all(), ""))
 		}
 	})
 	return r
@@ -301,4 +300,7 @@ func loseTail(r *reading, durable, replica string) {
 	order.await()
 	r.untilSettled(r.T, 0)
 	r.wantLosses(0)
+	if durable == "left ahead" && !r.log.has("reading messages again") {
+		r.Error("the durable was not ahead, so the test has not read messages by sequence")
+	}
 }
