@@ -54,7 +54,7 @@ func (e *eraser) choose(r *candidate, t *erasestore.Type, owner owner) bool {
 }
 
 func (r *candidate) isClearedEvent() bool {
-	return r.ContentType == erasestore.Cleared && r.Size == 0
+	return r.ContentType == eventstore.Cleared && r.Size == 0
 }
 
 func (r *candidate) isClearedJob() bool {

@@ -16,6 +16,8 @@ var all = []*Metric{
 		"Failed attempts that will be retried."},
 	{"outboxgen_dead_total", Counter, []string{"topic", "type"},
 		"Events that became dead letters."},
+	{"outboxgen_resent_total", Counter, []string{"topic"},
+		"Retained events published again because the broker had lost its latest messages."},
 	{"outboxgen_purged_total", Counter, nil,
 		"Dead letters deleted after relay.dead_retention."},
 	{"outboxgen_fenced_off_total", Counter, nil,

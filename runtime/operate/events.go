@@ -14,7 +14,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
@@ -124,7 +123,7 @@ func (r *replay) selectAll(ctx context.Context) (events []retained, err error) {
 	shared, tenants := map[retainedKind]*retainedKind{}, operation.TenantsOf(r.Store)
 	visit := func(e *eventstore.EventStatus) {
 		_, isCopy := relayed.CopyConsumer(e.Topic)
-		if isCopy || e.ContentType == erasestore.Cleared {
+		if isCopy || e.ContentType == eventstore.Cleared {
 			return
 		}
 		if r.filter.Key != "" && tenants.Exist() {

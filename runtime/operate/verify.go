@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/operation"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/erasestore"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -220,7 +219,7 @@ func (v *verification) group(
 			if sample > 0 && read == sample {
 				return false, nil
 			}
-			if e.ContentType == erasestore.Cleared {
+			if e.ContentType == eventstore.Cleared {
 				continue
 			}
 			read++

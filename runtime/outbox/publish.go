@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
@@ -13,6 +14,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
+	"github.com/outboxgen/outboxgen/runtime/outbox/internal/tail"
 )
 
 // worker is one of the goroutines that call the publisher.
@@ -48,8 +50,13 @@ func (w worker) run(ctx context.Context) {
 func (w worker) publishUnlessHeld(ctx context.Context, a *ledger.Attempt) []ledger.Outcome {
 	topic := eventOf(a.Events[0].Item).Topic
 	err := w.guard.admit(w.reading, topic)
+	var ticket *tail.Ticket
 	if err == nil {
-		outcomes := w.chargeAndPublish(ctx, a)
+		ticket, err = w.tails.begin(topic)
+	}
+	if err == nil {
+		outcomes := w.chargeAndPublish(w.withTicket(ctx, ticket, a.Events), a)
+		ticket.End(slices.ContainsFunc(outcomes, isUnanswered))
 		w.guard.noteOutcomes(ctx, topic, outcomes)
 		return outcomes
 	}
@@ -93,7 +100,7 @@ func (w worker) chargeAndPublish(ctx context.Context, a *ledger.Attempt) []ledge
 		return a.NotTried()
 	}
 	if len(a.Events) > 1 {
-		if outcomes := w.publishBatch(ctx, a); outcomes != nil {
+		if outcomes := w.publishBatch(ctx, a.Events); outcomes != nil {
 			return outcomes
 		}
 	}
@@ -107,20 +114,22 @@ func (w worker) mayPublish(ctx context.Context) bool {
 
 // publishBatch publishes several events in one call. It returns nil if their outcomes are
 // unknown, because the publisher panicked or returned the wrong number of results.
-func (w worker) publishBatch(ctx context.Context, a *ledger.Attempt) (outcomes []ledger.Outcome) {
+func (w worker) publishBatch(
+	ctx context.Context, events []*ledger.Event,
+) (outcomes []ledger.Outcome) {
 	defer waits.Watch(ctx, "publisher", w.config.PublishTimeout).Done()
 	ctx, cancel := context.WithTimeout(ctx, w.config.PublishTimeout)
 	defer cancel()
 	defer func() {
 		if p := recover(); p != nil {
 			w.config.Logger.Error("outbox: the publisher panicked; publishing the batch's events "+
-				"one by one", "events", len(a.Events), "panic", fmt.Sprintf("%T", p),
+				"one by one", "events", len(events), "panic", fmt.Sprintf("%T", p),
 				"stack", scrub.Stack())
 			outcomes = nil
 		}
 	}()
-	batch := make([]*Message, len(a.Events))
-	for i, e := range a.Events {
+	batch := make([]*Message, len(events))
+	for i, e := range events {
 		batch[i] = w.outgoing(e.Item)
 	}
 	errs := w.publisher.(BatchPublisher).PublishBatch(ctx, batch)
@@ -134,7 +143,7 @@ func (w worker) publishBatch(ctx context.Context, a *ledger.Attempt) (outcomes [
 	for i, err := range errs {
 		outcomes[i] = outcomeOf(ctx, err)
 	}
-	cleanOutcomes(a.Events, outcomes)
+	cleanOutcomes(events, outcomes)
 	return outcomes
 }
 

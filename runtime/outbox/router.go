@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/relayed"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
@@ -62,6 +63,24 @@ func (r router) CheckDurability(ctx context.Context, topic string) ([]string, er
 		return c.CheckDurability(ctx, topic)
 	}
 	return nil, err
+}
+
+// Connections implements PositionReader, if the topic's publisher does.
+func (r router) Connections(topic string) uint64 {
+	p, _ := r.of(topic)
+	if reader, ok := p.(PositionReader); ok {
+		return reader.Connections(topic)
+	}
+	return 0
+}
+
+// ReadBack implements PositionReader, if the topic's publisher does.
+func (r router) ReadBack(ctx context.Context, topic string, at []BrokerPosition) []error {
+	p, err := r.of(topic)
+	if reader, ok := p.(PositionReader); ok {
+		return reader.ReadBack(ctx, topic, at)
+	}
+	return slices.Repeat([]error{err}, len(at))
 }
 
 // latePublisher stands for the publisher of a transport that a service is still starting.

@@ -34,6 +34,7 @@ type sessionState struct {
 	identity  eventstore.Identity // set by membership.join
 	publisher Publisher
 	guard     *topicGuard
+	tails     *tails // nil unless the publisher is a PositionReader
 	config    Config
 	health    *health
 	counters  *counters
@@ -73,6 +74,7 @@ func (r *Relay) newSession() (*session, error) {
 		shareChanged: make(chan struct{}, 1), inherited: make(chan struct{}, 1),
 	}
 	state.payloads = sizing.NewLoader(state.readPayloads)
+	state.tails = newTails(state)
 	return &session{sessionState: state, members: membership{state}}, nil
 }
 
@@ -125,6 +127,11 @@ func (s *session) run(ctx context.Context, once bool) error {
 	}
 	s.ledger.StaffWith(func() { workers.Go(func() { worker{state}.run(sessionCtx) }) })
 	settlers.Go(func() { settler.run(sessionCtx, lastSettle) })
+	if s.tails != nil && once {
+		s.tails.watchOnce(readCtx)
+	} else if s.tails != nil {
+		members.Go(func() { s.tails.watch(readCtx) })
+	}
 	failed := reader.run(readCtx, once)
 
 	s.ledger.Drain()
@@ -135,6 +142,7 @@ func (s *session) run(ctx context.Context, once bool) error {
 	cause := context.Cause(sessionCtx)
 	cancel(nil)
 	members.Wait()
+	s.tails.close()
 	if errors.Is(cause, eventstore.ErrLeaseLost) {
 		s.counters.leasesLost.Add(1)
 		s.config.observe(metric.LeasesLost, 1)

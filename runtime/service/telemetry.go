@@ -76,6 +76,11 @@ func (s *Service) startTelemetry(ctx context.Context) (_ context.Context, flush 
 	}
 	e.Isolation, e.KeepSlowSets = make(chan struct{}, 1), s.config.KeepSlowSets
 	e.Recheck, e.Durability = s.recheckBroker, &durability.Gate{OnChange: s.recheckBroker}
+	e.OnRelayLoss = func(l env.RelayLoss) {
+		s.reporter.AddLoss(survey.Loss{
+			Topic: l.Topic, Cause: l.Cause, At: time.Now(), Since: l.Since, Until: l.Until,
+		})
+	}
 	e.OnUnreachable = func(store string, err error) {
 		s.noteLogin(login{byBroker, "relay " + store}, err)
 	}

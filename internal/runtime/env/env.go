@@ -35,6 +35,8 @@ type Env struct {
 	OnLoss func(topic, cause string)
 	// Positions keeps the running subscriber's positions in the store.
 	Positions *consumed.Keeper
+	// OnRelayLoss receives the losses that a relay finds and cannot repair.
+	OnRelayLoss func(RelayLoss)
 	// Isolation has an element while a message runs that may have crashed a process.
 	Isolation    chan struct{}
 	KeepSlowSets bool // see service.Config

@@ -18,6 +18,7 @@ var (
 	Published   = named("outboxgen_published_total")
 	Retried     = named("outboxgen_retried_total")
 	Dead        = named("outboxgen_dead_total")
+	Resent      = named("outboxgen_resent_total")
 	Purged      = named("outboxgen_purged_total")
 	FencedOff   = named("outboxgen_fenced_off_total")
 	LeasesLost  = named("outboxgen_leases_lost_total")

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/internal/runtime/presence"
 )
 
@@ -15,14 +16,21 @@ const lossLife = 24 * time.Hour
 
 // Loss says that a broker has removed messages before a consumer handled them. It is stored.
 type Loss struct {
-	Consumer string    `json:"consumer"`
+	Consumer string    `json:"consumer"` // "" if the relay has found the loss
 	Topic    string    `json:"topic"`
 	Cause    string    `json:"cause"`
 	At       time.Time `json:"at"` // when it was last found
+	// Since and Until are those of env.RelayLoss.
+	Since time.Time `json:"since,omitzero"`
+	Until time.Time `json:"until,omitzero"`
 }
 
 // String describes the loss and its remedy.
 func (l Loss) String() string {
+	if l.Consumer == "" {
+		loss := env.RelayLoss{Topic: l.Topic, Cause: l.Cause, Since: l.Since, Until: l.Until}
+		return fmt.Sprintf("topic %s: %s", l.Topic, loss)
+	}
 	return fmt.Sprintf("consumer %s: topic %s: %s (found at %s), so events may be lost; republish "+
 		"them with the producer's command events replay",
 		l.Consumer, l.Topic, l.Cause, l.At.UTC().Format(time.RFC3339))
@@ -30,17 +38,23 @@ func (l Loss) String() string {
 
 func (l Loss) isOver(now time.Time) bool { return now.Sub(l.At) > lossLife }
 
-// withLoss adds a loss to a list, which keeps only the latest of each consumer and topic.
+// withLoss adds a loss to a list, which keeps only the latest of each consumer and topic. A loss
+// that names a period is kept apart from one that does not, and covers the earlier periods.
 func withLoss(all []Loss, l Loss) []Loss {
 	n := slices.IndexFunc(all, func(other Loss) bool {
-		return other.Consumer == l.Consumer && other.Topic == l.Topic
+		return other.Consumer == l.Consumer && other.Topic == l.Topic &&
+			other.Since.IsZero() == l.Since.IsZero()
 	})
 	if n < 0 {
 		return append(all, l)
 	}
+
+	since := slices.MinFunc([]time.Time{all[n].Since, l.Since}, time.Time.Compare)
+	until := slices.MaxFunc([]time.Time{all[n].Until, l.Until}, time.Time.Compare)
 	if l.At.After(all[n].At) {
 		all[n] = l
 	}
+	all[n].Since, all[n].Until = since, until
 	return all
 }
 

@@ -39,7 +39,7 @@ func (p *publisher) sendApart(
 		client := p.spares.take()
 		if reused = client != nil; !reused {
 			var err error
-			if client, err = kgo.NewClient(connectionOf(p.client)...); err != nil {
+			if client, err = newProducer(p.positions, connectionOf(p.client.Client)...); err != nil {
 				return // the errors stand, and the relay tries again
 			}
 		}
@@ -57,7 +57,7 @@ func (p *publisher) sendApart(
 // isolate sends some messages and sets their errors. A broker refuses a batch of records as a
 // whole, so refused messages are resent in halves until each refusal concerns a single message.
 func isolate(
-	ctx context.Context, client *kgo.Client, batch []*outbox.Message, errs []error, apart []int,
+	ctx context.Context, client *producer, batch []*outbox.Message, errs []error, apart []int,
 ) {
 	for groups := [][]int{apart}; len(groups) > 0; groups = groups[1:] {
 		var messages []*outbox.Message
@@ -95,20 +95,37 @@ type answer struct {
 // send produces messages and returns an outcome for each, soon after ctx has ended or no broker can
 // be reached any more. To the client a context is no deadline, and it would fail all that waits for
 // a partition with the one message whose context has ended: it never sees the caller's.
-func send(ctx context.Context, client *kgo.Client, batch []*outbox.Message) []error {
-	reachable, release := whileReachable(ctx, client)
+func send(ctx context.Context, client *producer, batch []*outbox.Message) []error {
+	reachable, release := whileReachable(ctx, client.Client)
 	defer release()
+	records, done := client.track(ctx, batch)
+	refusals := client.positions.refusals(ctx, batch)
+	log := client.positions.layoutOf(batch[0].Topic).log
+
 	answers := make(chan answer, len(batch))
 	for i, m := range batch {
-		answered := func(_ *kgo.Record, err error) {
-			answers <- answer{i, markThrottled(client, err)}
+		event := outbox.Message{ID: m.ID, Version: m.Version, Key: m.Key} // m must not be retained
+		answered := func(r *kgo.Record, err error) {
+			if err == nil && r.Offset >= 0 { // a broker may not know the offset of a duplicate
+				outbox.RecordPosition(ctx, &event, outbox.BrokerPosition{
+					Log: log, Partition: r.Partition, Offset: uint64(r.Offset), Checksum: checksumOf(r),
+				})
+			} else if errors.Is(err, context.Canceled) {
+				err = outbox.Unreachable(cmp.Or(context.Cause(records), err))
+			}
+			done()
+			answers <- answer{i, markThrottled(client.Client, err)}
 		}
+
 		if r, err := recordOf(m); err != nil {
 			answered(r, outbox.Permanent(err))
+		} else if refusals != nil && refusals[i] != nil {
+			answered(r, refusals[i])
 		} else {
-			client.TryProduce(context.WithoutCancel(ctx), r, answered)
+			client.TryProduce(records, r, answered)
 		}
 	}
+
 	errs := slices.Repeat([]error{errNoAnswer}, len(batch))
 	for range batch {
 		select {

@@ -84,6 +84,10 @@ func (t *Transport) checkTopic(
 			about.Problem("the user lacks the "+r.name+" right", "grant it on the topic")
 		}
 	}
+	if slices.Contains(needs, write) && !slices.Contains(needs, read) &&
+		read.missingFrom(found.authorised) {
+		about.CannotReadBack("grant Read on the topic")
+	}
 	switch {
 	case hidden:
 	case errors.Is(err, kerr.UnknownTopicOrPartition):

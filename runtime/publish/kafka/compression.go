@@ -60,9 +60,10 @@ type uncompressed struct {
 // open returns a copy of p that does not compress, or p itself if there can be none.
 func (u *uncompressed) open(p *publisher) *publisher {
 	u.once.Do(func() {
-		options := append(connectionOf(p.client), kgo.ProducerBatchCompression(kgo.NoCompression()))
-		if client, err := kgo.NewClient(options...); err == nil {
-			u.publisher = &publisher{client: client, spares: new(spares)}
+		options := append(connectionOf(p.client.Client),
+			kgo.ProducerBatchCompression(kgo.NoCompression()))
+		if client, err := newProducer(p.positions, options...); err == nil {
+			u.publisher = &publisher{client: client, positions: p.positions, spares: new(spares)}
 		}
 	})
 	return cmp.Or(u.publisher, p)

@@ -26,7 +26,7 @@ func (p *publisher) CheckDurability(ctx context.Context, topic string) ([]string
 	if p.acceptsLoss {
 		return nil, nil
 	}
-	found, err := describe(ctx, p.client, topic)
+	found, err := describe(ctx, p.client.Client, topic)
 	switch {
 	case err == nil:
 		return orAccept(found.compaction()), nil

@@ -106,7 +106,7 @@ func messageLimit(settings map[string]string) (limit int, known bool) {
 func (s Sweeper) CheckLimits(
 	ctx context.Context, types []outbox.PayloadType,
 ) (warnings []string, err error) {
-	return recordLimitsOf(types, s.config.AllowSmallTopics).check(ctx, s.topics.client)
+	return recordLimitsOf(types, s.config.AllowSmallTopics).check(ctx, s.topics.client.Client)
 }
 
 // CheckLimits is like Sweeper.CheckLimits, and does nothing if the relay publishes the events. A

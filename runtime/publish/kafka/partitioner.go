@@ -13,6 +13,9 @@ import (
 // own clients, so it must never change.
 var partitioner = kgo.StickyKeyPartitioner(kgo.KafkaHasher(murmur2))
 
+// partitionOf returns the partition that partitioner chooses for a key, out of count.
+func partitionOf(key []byte, count uint32) int32 { return int32(murmur2(key) &^ (1 << 31) % count) }
+
 // murmur2 is the 32-bit MurmurHash2 with the seed that Kafka uses.
 func murmur2(key []byte) uint32 {
 	const m = 0x5bd1e995

@@ -43,7 +43,8 @@ type PublisherConfig struct {
 // Adding partitions to a topic moves keys and breaks their order, so create a topic with as many
 // partitions as it will need.
 type publisher struct {
-	client      *kgo.Client
+	client      *producer
+	positions   *positions
 	spares      *spares
 	encoder     codecs.Encoder
 	fallback    *uncompressed
@@ -71,7 +72,8 @@ func newPublisher(options []kgo.Opt, config PublisherConfig) (*publisher, error)
 	if err != nil {
 		return nil, fmt.Errorf("outboxkafka: config: %w", err)
 	}
-	client, err := kgo.NewClient(
+	positions := new(positions)
+	client, err := newProducer(positions,
 		slices.Concat(producing, limits, options, deliverWithin(timeout))...)
 	if err != nil {
 		return nil, fmt.Errorf("outboxkafka: new publisher: %w", err)
@@ -83,8 +85,14 @@ func newPublisher(options []kgo.Opt, config PublisherConfig) (*publisher, error)
 				"delivery guarantees; leave it out", option)
 		}
 	}
-	encoder := codecs.Encoder{Codec: config.Codec, Framed: true}
-	return &publisher{client, new(spares), encoder, new(uncompressed), config.AcceptLoss}, nil
+	if positions.reader, err = kgo.NewClient(connectionOf(client.Client)...); err != nil {
+		client.Close()
+		return nil, fmt.Errorf("outboxkafka: new publisher: %w", err)
+	}
+	return &publisher{
+		client: client, positions: positions, spares: new(spares), fallback: new(uncompressed),
+		encoder: codecs.Encoder{Codec: config.Codec, Framed: true}, acceptsLoss: config.AcceptLoss,
+	}, nil
 }
 
 func deliverWithin(timeout time.Duration) []kgo.Opt {
@@ -113,6 +121,7 @@ var producing = append(slices.Clip(impatient),
 
 // Close closes the publisher's connections. Unacknowledged messages fail.
 func (p *publisher) Close() {
+	p.positions.reader.Close() // first, because a new connection may be waiting for a read
 	p.client.Close()
 	p.spares.close()
 	p.fallback.close()

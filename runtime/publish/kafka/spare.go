@@ -19,12 +19,12 @@ import (
 // the same producer ID, so after a second purge brokers could drop new records as duplicates.
 type spares struct {
 	mu     sync.Mutex
-	idle   []*kgo.Client
+	idle   []*producer
 	closed bool
 }
 
 // take returns an idle client for the caller's exclusive use, or nil.
-func (s *spares) take() *kgo.Client {
+func (s *spares) take() *producer {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.idle) == 0 {
@@ -36,7 +36,7 @@ func (s *spares) take() *kgo.Client {
 }
 
 // keep stores a client that has no records in flight.
-func (s *spares) keep(client *kgo.Client) {
+func (s *spares) keep(client *producer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {

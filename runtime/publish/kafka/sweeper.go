@@ -82,7 +82,7 @@ func (s Sweeper) CheckTopic(ctx context.Context, topic string) error {
 // MaxPayload implements outbox.SizeLimiter. It uses only the topic's limit, since the connector has
 // its own client, and returns 0 if the brokers do not disclose it.
 func (s Sweeper) MaxPayload(ctx context.Context, topic string) (int, error) {
-	found, err := describe(ctx, s.topics.client, topic)
+	found, err := describe(ctx, s.topics.client.Client, topic)
 	if err != nil {
 		return 0, fmt.Errorf("outboxkafka: topic %s: %w", topic, err)
 	}

@@ -47,7 +47,7 @@ func findOrCreate(
 // CheckTopic returns an error if a topic does not exist or can lose events, or if no broker answers
 // before ctx ends. It checks settings only if the brokers let the user read them (DescribeConfigs).
 func (p *publisher) CheckTopic(ctx context.Context, topic string) error {
-	found, err := describe(ctx, p.client, topic)
+	found, err := describe(ctx, p.client.Client, topic)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return fmt.Errorf("outboxkafka: topic %s does not exist: create it", topic)
 	}
@@ -56,7 +56,7 @@ func (p *publisher) CheckTopic(ctx context.Context, topic string) error {
 	}
 	problems := found.problems()
 	// Only verify reports this: a service must still start on a topic that it once created.
-	if fix := found.belowDefault(ctx, p.client); len(problems) == 0 && fix != "" {
+	if fix := found.belowDefault(ctx, p.client.Client); len(problems) == 0 && fix != "" {
 		return warning{fmt.Errorf("outboxkafka: topic %s is less durable than the cluster's "+
 			"default: %s", topic, fix)}
 	}
@@ -77,11 +77,11 @@ func (d description) belowDefault(ctx context.Context, client *kgo.Client) (fix 
 // MaxPayload implements outbox.SizeLimiter using the lower of the topic's and the client's limits.
 // A larger payload may still fit after compression.
 func (p *publisher) MaxPayload(ctx context.Context, topic string) (int, error) {
-	found, err := describe(ctx, p.client, topic)
+	found, err := describe(ctx, p.client.Client, topic)
 	if err != nil {
 		return 0, fmt.Errorf("outboxkafka: topic %s: %w", topic, err)
 	}
-	limit := int(batchLimit(p.client)(topic))
+	limit := int(batchLimit(p.client.Client)(topic))
 	if n, known := messageLimit(found.settings); known {
 		limit = min(limit, n)
 	}

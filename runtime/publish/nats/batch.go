@@ -90,6 +90,13 @@ type batch struct {
 // publish sends the messages of these numbers, and waits for their answers. It returns those that
 // nobody on the subject listened to, as happens for a moment while a stream elects a leader.
 func (b *batch) publish(numbers []int) (unheard []int) {
+	if err := b.confirm(b.ctx); err != nil {
+		for _, i := range numbers {
+			b.errs[i] = err
+		}
+		return nil
+	}
+
 	var corrections sync.WaitGroup
 	defer corrections.Wait()
 	for n, answer := range b.send(numbers) {
@@ -101,10 +108,14 @@ func (b *batch) publish(numbers []int) (unheard []int) {
 		case !came:
 			b.errs[i] = b.unanswered(context.Cause(b.connected))
 		case errors.Is(err, jetstream.ErrNoStreamResponse):
+			b.unheard.Add(1)
 			unheard = append(unheard, i)
 		default: // whatever has become of the context or the connection since it came
 			ctx := context.Background()
 			b.errs[i] = b.outcome(ctx, ctx, b.messages[i].Topic, ack, err)
+			if b.errs[i] == nil {
+				b.record(b.ctx, b.messages[i], answer.Msg(), ack)
+			}
 			if isDropped(ack, b.errs[i]) {
 				corrections.Go(func() {
 					b.errs[i] = b.publishCorrection(b.ctx, b.connected, b.messages[i], ack)

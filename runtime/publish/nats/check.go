@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker/report"
@@ -40,6 +41,7 @@ func (t *Transport) Check(
 		}))
 		if stream != nil && topology.Publishes(topic) {
 			checkRoom(about, stream.CachedInfo())
+			t.checkReadBack(ctx, about, stream.CachedInfo().Config.Name)
 		}
 		if stream != nil && stream.CachedInfo().Config.Retention == jetstream.LimitsPolicy {
 			r.CompareRetention(topology, topic, stream.CachedInfo().Config.MaxAge)
@@ -72,6 +74,15 @@ func (t *Transport) checkPublishing(ctx context.Context, r *report.Report, topic
 		}
 	}
 	return err == nil && permitted.allows(apiPrefix(t.js)+".INFO")
+}
+
+// checkReadBack warns if the relay may not read a stream's messages. The other checks report an
+// outage.
+func (t *Transport) checkReadBack(ctx context.Context, about report.Subject, stream string) {
+	subject := apiPrefix(t.js) + ".STREAM.MSG.GET." + stream
+	if errors.Is(probe(ctx, t.js.Conn(), subject), nats.ErrPermissionViolation) {
+		about.CannotReadBack("allow the user to publish to " + subject)
+	}
 }
 
 func (t *Transport) checkStream(

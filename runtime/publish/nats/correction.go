@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
@@ -45,23 +44,17 @@ func (p *Publisher) publishCorrection(
 	sum := sha256.Sum256(msg.Data)
 	msg.Header.Set(jetstream.MsgIDHeader,
 		fmt.Sprintf("%s%s%x", cloudevents.MessageID(m), hashSeparator, sum[:16]))
-	_, err := p.send(ctx, connected, msg)
+	_, err := p.send(ctx, connected, m, msg)
 	return err
 }
 
 // hasBody reports whether an acknowledged message has the given body. It returns false if the
 // message is gone or cannot be read, because a duplicate does less harm than a lost correction.
 func (p *Publisher) hasBody(ctx context.Context, ack *jetstream.PubAck, body []byte) bool {
-	subject := apiPrefix(p.js) + ".STREAM.MSG.GET." + ack.Stream
-	ctx, release := p.watch.whileConnected(ctx, p.js.Conn(), subject)
-	defer release()
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout(ctx))
 	defer cancel()
-	reply, err := p.js.Conn().RequestWithContext(ctx, subject,
-		fmt.Appendf(nil, `{"seq":%d}`, ack.Sequence))
-	var stored struct{ Message *struct{ Data []byte } }
-	return err == nil && json.Unmarshal(reply.Data, &stored) == nil && stored.Message != nil &&
-		bytes.Equal(stored.Message.Data, body)
+	stored, err := p.getMessage(ctx, ack.Stream, ack.Sequence)
+	return err == nil && bytes.Equal(stored.Data, body)
 }
 
 // lookupTimeout leaves half of the time for the publish that may follow a lookup.

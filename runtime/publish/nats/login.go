@@ -20,7 +20,7 @@ func connectionFrom(env *transport.Env, own []nats.Option) (urls string, options
 	secure := env.ReloadingTLS("OUTBOXGEN_NATS_TLS")
 	first, firstTLS := current(), secure()
 	options = []nats.Option{
-		nats.MaxReconnects(-1), nats.ErrorHandler(logError),
+		nats.MaxReconnects(-1), nats.ReconnectBufSize(-1), nats.ErrorHandler(logError),
 		nats.PingInterval(pingInterval), nats.FlusherTimeout(writeTimeout),
 		nats.UserInfo(first.user, first.password), nats.Token(first.token),
 	}

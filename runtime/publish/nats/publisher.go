@@ -5,12 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/outboxgen/outboxgen/internal/runtime/broker/codecs"
+	"github.com/outboxgen/outboxgen/internal/runtime/waits"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
@@ -63,6 +66,10 @@ type Publisher struct {
 	watch       watch
 	encoder     codecs.Encoder
 	acceptsLoss bool
+
+	unheard   atomic.Uint64 // counts the publishes that found no responder
+	logs      sync.Map      // by stream, the Log of its positions
+	described sync.Map      // the topics whose stream is in logs
 }
 
 var _ outbox.Publisher = (*Publisher)(nil)
@@ -70,6 +77,8 @@ var _ outbox.Publisher = (*Publisher)(nil)
 // NewPublisher returns a publisher, or an error if config is invalid. The caller owns the
 // connection. Connect with nats.MaxReconnects(-1), because a connection that gives up stays closed.
 // To leave a silent server in time, also set nats.PingInterval and nats.FlusherTimeout to 10 s.
+// With nats.ReconnectBufSize(-1), an event that is sent just as a server fails cannot arrive ahead
+// of an earlier one that the server has lost.
 //
 // NewPublisher wraps the connection's asynchronous error handler to detect permission errors. If
 // the handler is replaced later, a forbidden publish blocks until its context is done. Create one
@@ -122,21 +131,51 @@ func (p *Publisher) Publish(ctx context.Context, m *outbox.Message) error {
 	}
 	connected, release := p.watch.whileConnected(ctx, p.js.Conn(), m.Topic)
 	defer release()
-	if err := p.ready(); err != nil {
-		return outbox.Unreachable(fmt.Errorf("outboxnats: publish: %w", err))
-	}
-	ack, err := p.send(ctx, connected, msg)
+	ack, err := p.send(ctx, connected, m, msg)
 	if isDropped(ack, err) {
 		return p.publishCorrection(ctx, connected, m, ack)
 	}
 	return err
 }
 
-// send publishes one message, and returns the stream's answer and its outcome.
-func (p *Publisher) send(ctx, connected context.Context, msg *nats.Msg) (*jetstream.PubAck, error) {
-	ack, err := p.js.PublishMsg(connected, msg,
-		jetstream.WithRetryAttempts(p.attempts-1), jetstream.WithRetryWait(p.retryDelay))
-	return ack, p.outcome(ctx, connected, msg.Subject, ack, err)
+// send publishes msg, which encodes m, and returns the stream's answer and its outcome.
+func (p *Publisher) send(
+	ctx, connected context.Context, m *outbox.Message, msg *nats.Msg,
+) (ack *jetstream.PubAck, err error) {
+	for n := 1; ; n++ {
+		if err := p.confirm(ctx); err != nil {
+			return nil, err
+		}
+		ack, err = p.js.PublishMsg(connected, msg, jetstream.WithRetryAttempts(0))
+		if !errors.Is(err, jetstream.ErrNoStreamResponse) {
+			break
+		}
+		p.unheard.Add(1)
+		if n >= p.attempts || !waits.Sleep(connected, p.retryDelay) {
+			break
+		}
+	}
+
+	if err = p.outcome(ctx, connected, msg.Subject, ack, err); err == nil {
+		p.record(ctx, m, msg, ack)
+	}
+	return ack, err
+}
+
+// confirm returns nil if messages may be sent on the present connection. The caller has begun to
+// watch that connection, and stops sending when it ends.
+func (p *Publisher) confirm(ctx context.Context) error {
+	err := p.ready()
+	if err == nil {
+		if err := outbox.ConfirmPositions(ctx, nil); err != nil {
+			return fmt.Errorf("outboxnats: publish: %w", err)
+		}
+		err = p.ready() // the check may have taken some time
+	}
+	if err != nil {
+		return outbox.Unreachable(fmt.Errorf("outboxnats: publish: %w", err))
+	}
+	return nil
 }
 
 // outcome returns what an answer, or its absence, means to the relay.

@@ -211,6 +211,10 @@ func (t *Transport) checkStream(
 	}
 	r.CompareRetention(topology, topic, retention)
 
+	if _, err := t.server.locate(ctx, topic, []any{"0-1"}); isRefusal(err) {
+		about.CannotReadBack("allow EVAL, XRANGE, XINFO and GET")
+	}
+
 	replicas, err := t.server.requiredReplicas(ctx, topic, t.config, topology)
 	if err != nil {
 		return err

@@ -47,6 +47,7 @@ func (s *server) watch(c net.Conn, err error) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.dials.Add(1)
 	return conn{c, &s.timeouts, s.timeouts.Load()}, nil
 }
 

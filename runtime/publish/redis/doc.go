@@ -19,6 +19,7 @@
 //	{STREAM}:GROUP        the lease of the replica that works
 //	{STREAM}:GROUP:loss   the latest loss that the consumer has found, for a day
 //	{STREAM}:GROUP:known  shows that the group has existed, so that its absence is a loss
+//	{STREAM}::identity    a random text, which tells a new server from one that has lost entries
 //	{STREAM}::retention   the retention with which a relay trims the stream
 //	{STREAM}::replicas    the number of replicas that the server is known to have
 //	{STREAM}::shortage    while some of them are away, how few are online and since when

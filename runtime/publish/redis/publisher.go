@@ -35,12 +35,14 @@ type publisher struct {
 	isClosed      atomic.Bool
 	replicas      sync.Map // by topic, the last replicaCount
 	lacksReplicas sync.Map // by topic, whether the last WAIT found too few
+	origins       sync.Map // by topic, the origin that ReadBack has last seen
 }
 
 var (
 	_ outbox.BatchPublisher    = (*publisher)(nil)
 	_ outbox.SizeLimiter       = (*publisher)(nil)
 	_ outbox.DurabilityChecker = (*publisher)(nil)
+	_ outbox.PositionReader    = (*publisher)(nil)
 )
 
 func (p *publisher) CheckDurability(ctx context.Context, topic string) ([]string, error) {
@@ -96,15 +98,25 @@ func (p *publisher) publishEncoded(ctx context.Context, batch []*outbox.Message)
 	}
 
 	topic := batch[0].Topic // a batch has only one
-	isStored, err := p.server.call(ctx, func(c *client) ([]bool, error) {
+	added, err := p.server.call(ctx, func(c *client) (addedEntries, error) {
 		return p.send(ctx, c, topic, commands)
 	})
 	for n, i := range places {
-		if isStored == nil || !isStored[n] {
+		if added.ids == nil || added.ids[n] == "" {
 			errs[i] = asOutage(ctx, topic, err)
+			continue
 		}
+		id := parseID(added.ids[n])
+		outbox.RecordPosition(ctx, batch[i],
+			outbox.BrokerPosition{Log: added.log, Offset: id[0], Index: id[1]})
 	}
 	return errs
+}
+
+// addedEntries has the id of each command's entry, or "" if the command has failed.
+type addedEntries struct {
+	ids []string
+	log string // see logOf
 }
 
 // prepare returns the command that adds an event to its stream.
@@ -133,24 +145,31 @@ func (p *publisher) prepare(ctx context.Context, m *outbox.Message) ([]any, erro
 // commands have succeeded, as a server can become full in the middle of a batch.
 func (p *publisher) send(
 	ctx context.Context, c *client, topic string, commands [][]any,
-) (isStored []bool, _ error) {
+) (added addedEntries, _ error) {
 	// WAIT covers only its own connection's writes, so the pipeline must go to a single server.
 	primary, err := c.primaryOf(ctx, topic)
 	if err != nil {
-		return nil, err
+		return added, err
 	}
 	replicas, err := p.requiredReplicas(ctx, topic)
 	if err != nil {
-		return nil, err
+		return added, err
 	}
 
 	// Without this check, each retry would add another copy of the events until replicas return.
 	if lacking, _ := p.lacksReplicas.Load(topic); lacking == true && replicas > 0 {
 		wait := primary.Do(ctx, waitCommand(ctx, replicas)...)
 		if err := p.confirm(topic, replicas, wait); err != nil {
-			return nil, err
+			return added, err
 		}
 	}
+
+	// This is repeated with the connection in hand, where a refusal would close that connection.
+	if err := outbox.ConfirmPositions(ctx, nil); err != nil {
+		return added, err
+	}
+	commands[0][1] = confirmed{ctx, topic}
+	added.log = p.logOf(topic)
 
 	pipeline := primary.Pipeline()
 	for _, command := range commands {
@@ -163,16 +182,16 @@ func (p *publisher) send(
 	if replicas > 0 {
 		wait := replies[len(commands)].(*redis.Cmd)
 		if unconfirmed := p.confirm(topic, replicas, wait); unconfirmed != nil {
-			return nil, cmp.Or(err, unconfirmed)
+			return added, cmp.Or(err, unconfirmed)
 		}
 	}
 
 	// The entry's id is the proof that the server has stored it.
 	for _, reply := range replies[:len(commands)] {
 		id, _ := reply.(*redis.Cmd).Val().(string)
-		isStored = append(isStored, id != "")
+		added.ids = append(added.ids, id)
 	}
-	return isStored, err
+	return added, err
 }
 
 // asOutage describes a failed publish, and marks the error as outbox.Publisher requires.

@@ -23,6 +23,7 @@ var (
 	saveScript    = loadScript("save", "allow-oom")
 	trimScript    = loadScript("trim", "allow-oom")
 	inspectScript = loadScript("inspect", "no-writes")
+	locateScript  = loadScript("locate", "no-writes")
 	rightsScript  = loadScript("rights", "no-writes")
 )
 

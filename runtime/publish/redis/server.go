@@ -24,7 +24,8 @@ type server struct {
 	tls     func() *tls.Config // nil selects the default
 
 	client   atomic.Pointer[client]
-	timeouts atomic.Int64 // of reads and writes; see conn
+	timeouts atomic.Int64  // of reads and writes; see conn
+	dials    atomic.Uint64 // the connections that were opened
 }
 
 type client struct {

@@ -103,6 +103,7 @@ func (t *Transport) Ensure(ctx context.Context, topology transport.Topology) err
 			log.ErrorContext(ctx, "outboxredis: the group was missing"+lossAdvice,
 				"topic", s.stream, "group", s.group)
 		case s.group == "":
+			t.server.identify(ctx, s.stream)
 			t.recordRetention(ctx, s.stream, "nx") // until a relay records its own
 			// The relay repeats this, but a replica may be down by then.
 			_, _ = t.server.requiredReplicas(ctx, s.stream, t.config, topology)

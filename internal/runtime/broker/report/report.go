@@ -60,6 +60,11 @@ func (s Subject) Problem(message, fix string) { s.add(transport.Problem, message
 // Warning adds a finding that does not.
 func (s Subject) Warning(message, fix string) { s.add(transport.Warning, message, fix) }
 
+// CannotReadBack warns that the user lacks the right with which a relay notices lost events.
+func (s Subject) CannotReadBack(fix string) {
+	s.Warning("the relay may not read events back, so it cannot notice their loss", fix)
+}
+
 // Problems adds a problem for each text of the form "message: fix".
 func (s Subject) Problems(texts []string) {
 	for _, text := range texts {

@@ -61,9 +61,6 @@ const (
 	Actions  Table = "outbox_action"
 )
 
-// Cleared is the content type of an event whose payload was erased. It is a stored format.
-const Cleared = "erased"
-
 // Catalogue describes the events and jobs that a store knows.
 type Catalogue struct {
 	Types []Type

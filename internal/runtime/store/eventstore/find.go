@@ -18,6 +18,9 @@ const (
 	StatePublished State = "published" // kept for the catalogue's retention period
 )
 
+// Cleared is the content type of an event whose payload was erased. It is a stored format.
+const Cleared = "erased"
+
 // EventStatus is an event and its current state.
 type EventStatus struct {
 	storage.Message

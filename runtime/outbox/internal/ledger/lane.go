@@ -45,8 +45,14 @@ const (
 // stays reports whether the event remains in the outbox once it is settled.
 func (v Verdict) stays() bool { return v == Retried || v == Blocking || v == Untried }
 
-// Ownership returns the ownership of the event's shard when the event was read.
-func (e *Event) Ownership() eventstore.Ownership { return e.lane.shard.Ownership }
+// Ownership returns the ownership of the event's shard when the event was read. It is the zero
+// value for an event that no ledger has.
+func (e *Event) Ownership() eventstore.Ownership {
+	if e.lane == nil {
+		return eventstore.Ownership{}
+	}
+	return e.lane.shard.Ownership
+}
 
 // Spent returns the number of the event's attempts, including the current one.
 func (e *Event) Spent() int32 {

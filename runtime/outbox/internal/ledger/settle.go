@@ -36,6 +36,20 @@ func (l *Ledger) Settled(events []*Event, wakeReader bool) {
 	}
 }
 
+// IsPublishing reports whether an event of a topic is with a worker, or is published and unsettled.
+func (l *Ledger) IsPublishing(topic string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, s := range l.shards {
+		for _, e := range s.flight {
+			if e.taken && e.Verdict == Published && e.Topic == topic { // the verdict's zero value
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // FullSettle is the number of events beyond which a larger settle saves little.
 const FullSettle = 256
 
