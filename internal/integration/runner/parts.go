@@ -37,7 +37,7 @@ var (
 	pythonClients = integration("transport/registry transport/external/interop")
 	severalStores = integration("feature/stores")
 	brokers       = integration("transport/kafka transport/nats transport/pubsub transport/sqs",
-		"transport/rabbitmq transport/redis transport/webhook")
+		"transport/rabbitmq transport/redis transport/webhook transport/tails")
 
 	// features are the tests of the stores and of what uses them, on PostgreSQL and MySQL.
 	features = integration("feature/handlers feature/relay feature/jobs feature/consumers",
@@ -101,7 +101,8 @@ var subjects = []part{
 		servers: []string{"rabbitmq", "moto", "kafka", "debezium", "interop"},
 		suites: []suite{
 			{
-				packages: integration("transport/kafka transport/nats transport/pubsub"),
+				packages: integration("transport/kafka transport/nats transport/pubsub",
+					"transport/tails"),
 				run:      onOwnBrokers, race: atFullSize,
 			},
 			{packages: severalStores, run: onOwnBrokers},

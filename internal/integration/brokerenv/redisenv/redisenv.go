@@ -120,6 +120,9 @@ func (s *Server) Address() string { return fmt.Sprint("127.0.0.1:", s.port) }
 // URL returns the server's URL, without credentials.
 func (s *Server) URL() string { return "redis://" + s.Address() }
 
+// AppendOnlyDir returns the directory of the server's append-only files.
+func (s *Server) AppendOnlyDir() string { return s.dir.Join("appendonlydir") }
+
 // Kill kills the server and keeps its files.
 func (s *Server) Kill() { s.kill() }
 
