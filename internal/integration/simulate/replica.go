@@ -68,6 +68,9 @@ func (w *World) open(_ context.Context, d *stores.Database) (stores.Opened, erro
 // which would be most of a simulation's CPU time. A service with several stores never watches.
 type polled struct{ *storetest.Store }
 
+// Polled returns a store for a relay of the test's own, which does not watch its file either.
+func Polled(store storage.Store) storage.Store { return polled{storetest.Of(store)} }
+
 func (s polled) Parts() storage.Parts { return s.ReplacedBy(s) }
 
 func (polled) Listen(context.Context, eventstore.ListenParams) (eventstore.ListenResult, error) {

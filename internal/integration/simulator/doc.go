@@ -47,6 +47,9 @@
 //   - resolved: after the repairs, every event is applied, discarded or ignored. A second local
 //     consumer gets the events that it has snoozed.
 //
+// In some plans the broker loses the events that it has last acknowledged. The checks once, order
+// and resolved then require that the relay publishes them again, ahead of their keys' later events.
+//
 // # Plans with stores
 //
 // These are plans with events in which single stores leave the list, are suspended, or become

@@ -40,6 +40,7 @@ var (
 	crowdStage        = stage{crowdFeatures, shifted(32), chooser.addCrowd}
 	interruptionStage = stage{interruptionFeatures, inverted(32), chooser.addInterruptions}
 	housekeepingStage = stage{housekeepingFeatures, shifted(48), chooser.addHousekeeping}
+	tailStage         = stage{tailFeatures, inverted(48), chooser.addLostTail}
 	eventWayStage     = stage{eventWayFeatures, shifted(40), chooser.addEventWays}
 	jobWayStage       = stage{jobWayFeatures, shifted(40), chooser.addJobWays}
 	eventFilterStage  = stage{eventFilterFeatures, inverted(40), chooser.addFilters}
@@ -51,7 +52,7 @@ var (
 		name: "events", features: features, choose: chooser.eventPlan,
 		stages: []stage{
 			snoozeStage, middlewareStage, hostedStage, emitStage, crowdStage, interruptionStage,
-			housekeepingStage, eventWayStage, eventFilterStage,
+			housekeepingStage, eventWayStage, eventFilterStage, tailStage,
 		},
 	}
 	// storePlans are plans with events, in which single stores also fail or change in the list.

@@ -24,6 +24,7 @@ type settings struct {
 	Local, Independent bool // the transport is Kafka unless Local is set
 	Strict             bool // a dead letter blocks its key
 	Refusals           bool // the broker, or a second local consumer, can refuse single events
+	LosesTail          bool // the broker can lose the events that it has last acknowledged
 	Replicas, Stores   int
 	Release            versions
 	Batch, Set         int

@@ -15,7 +15,7 @@ import (
 var errRefused = errors.New("the broker refuses this event")
 
 // refusingTransport is Kafka with a broker that refuses single events until their key is repaired.
-// It passes echoes to the checks.
+// It passes echoes to the checks, and can lose its tail.
 type refusingTransport struct {
 	*outboxkafka.Transport
 	w      *world
@@ -47,7 +47,7 @@ func (p refusingPublisher) Publish(ctx context.Context, m *outbox.Message) error
 	}
 
 	noteAnswer := p.w.notePublishing(m)
-	err := p.ClosingPublisher.Publish(ctx, m)
+	err := p.forward(ctx, m)[0]
 	noteAnswer(0, err)
 	return err
 }
@@ -68,7 +68,7 @@ func (p refusingPublisher) PublishBatch(ctx context.Context, batch []*outbox.Mes
 	}
 	if len(accepted) > 0 {
 		noteAnswer := p.w.notePublishing(accepted...)
-		answers := p.ClosingPublisher.PublishBatch(ctx, accepted)
+		answers := p.forward(ctx, accepted...)
 		for n, err := range answers {
 			errs[places[n]] = err
 			noteAnswer(n, err)

@@ -119,7 +119,8 @@ func (w *world) config(r *replica) service.Config {
 		c.Relay.Lease, c.Subscriber.DrainTimeout = 6*time.Second, 2*time.Second
 	}
 	c.Transport = w.transport(r)
-	if kafka, ok := c.Transport.(*outboxkafka.Transport); ok && (w.Refusals || w.Emits) {
+	isIntercepted := w.Refusals || w.Emits || w.LosesTail
+	if kafka, ok := c.Transport.(*outboxkafka.Transport); ok && isIntercepted {
 		c.Transport = refusingTransport{kafka, w, w.refusalOf}
 	} else if w.Emits {
 		c.Transport = echoingTransport{c.Transport.(*outboxlocal.Transport), w}

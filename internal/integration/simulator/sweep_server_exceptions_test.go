@@ -41,6 +41,8 @@ var silentOnServers = []silentCall{
 	{`^SET_TRANSACTION@.*Server\.CheckTx`, "an open transaction must refuse this statement"},
 }
 
+const withPositions = "only a broker with positions makes it; the story lost-tail covers those"
+
 // unsweptOnServers adds to unswept the queries that no story on a server makes, with the reasons.
 var unsweptOnServers = map[string]string{
 	"CountEditable": byCommand, "CountHandled": byCommand, "Diagnose": byCommand,
@@ -51,6 +53,9 @@ var unsweptOnServers = map[string]string{
 	"ScanSent": byErasure,
 
 	"ListEnqueued": byOutboxtest, "ListEnqueuedDelayed": byOutboxtest,
+
+	"ListCheckpoints": withPositions, "SaveCheckpoint": withPositions,
+	"DeleteCheckpoint": withPositions,
 
 	"Peek": withStores, "ReadStoreList": withStores,
 

@@ -24,6 +24,7 @@ var silentCalls = []silentCall{
 		`inbox\.engine\.(applyBatch|claimAndCallEach|applyOrBisect|callSet)`,
 		"the messages are handled singly",
 	},
+	{`^ReadBack@`, "the positions are read again, and a publish that has to wait says why"},
 	{`waiting\.joint\.run`, "each caller makes its own call"},
 	{`outbox\.upkeep\.enqueueAllDue`, "fewer events are moved"},
 	{`outbox\.membership\.tryLeave`, "the relay tries again"},

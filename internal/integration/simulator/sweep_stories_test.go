@@ -34,6 +34,7 @@ type story struct {
 	withoutHooks  bool // the jobs have no death handlers
 	hasMiddleware bool // the store has middleware; see useMiddleware
 	hasScope      bool // idempotency keys belong to their tenants
+	losesTail     bool // the broker gives positions, and can lose messages
 	startsStopped bool // no process runs until the story calls restart
 
 	relayAttempts, jobAttempts int  // unlimited by default
@@ -104,6 +105,7 @@ var stories = append([]story{
 	{name: "tenants-refused", run: refusedTenant, inbox: withTenantKeys},
 	{name: "second-relay", run: secondRelay},
 	{name: "outage", run: brokerOutage},
+	{name: "lost-tail", run: lostTail, personal: true, losesTail: true},
 
 	{name: "jobs", run: twoJobs},
 	{name: "keyed-jobs", run: keyedJobs},

@@ -47,6 +47,7 @@ type trial struct {
 	injector  *injector
 	log       *slog.Logger
 	queue     *memoryQueue
+	queueLog  queueLog
 	outside   *sql.DB
 	prefix    string // of the store's tables
 	open      func(alive context.Context) *process
@@ -90,6 +91,9 @@ func (w *trial) config(p *process, alive context.Context) service.Config {
 	c := service.Config{
 		Store: p.store, Handlers: p.handlers, Logger: w.log,
 		Transport: queueClient{w: w, alive: alive},
+	}
+	if w.losesTail {
+		c.Transport = losingClient{queueClient{w: w, alive: alive}}
 	}
 	if w.local != nil {
 		publisher := *w.local

@@ -49,6 +49,8 @@ type world struct {
 	brokers    []string
 	enqueueing chan struct{} // keeps events in the order of their commits
 
+	cache pageCache
+
 	brokerOutage, readOnly, lostReplies, lostCommits period
 	databaseRejects, brokerRejects                   period // new connections of the replicas
 
@@ -250,6 +252,8 @@ func (w *world) do(s step) {
 	case "database", "commits", "broker", "read-only", "acks":
 		w.interrupt(s)
 		w.postHealthy()
+	case "lose-tail":
+		w.loseTail(s)
 	case "store":
 		w.failStore(s)
 	case "watch store":

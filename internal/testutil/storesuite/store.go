@@ -246,6 +246,8 @@ func positions(items []eventstore.Item) []storage.Position {
 
 // storeTests check a store method by method.
 var storeTests = map[string]storeTest{
+	"checkpoints are saved, and deleted unless they have changed": testReplaceCheckpoints,
+
 	"an event exists if and only if its transaction committed":   testAtomic,
 	"a message carries what was enqueued":                        testAttributes,
 	"a refused event leaves the transaction usable":              testRefusedEvent,

@@ -125,6 +125,7 @@ func TestServersNewStreamOfRedisIsReported(t *testing.T) {
 
 func TestServersUserOfRedisWhoMayNotReadIsNotHeld(t *testing.T) {
 	t.Parallel()
-	s := redisenv.New(t, redisenv.Default(), "user relay on >secret ~* +@all -xrange")
+	s := redisenv.New(t, redisenv.Default(), "user relay on >secret +@all ~things ~orders "+
+		"~customers ~{*}:outboxgen* ~{*}::re* ~{*}::shortage") // without the key of the identity
 	expectDenial(t, redisAt("redis://relay:secret@"+s.Address()))
 }

@@ -64,6 +64,6 @@ func (s *Statements) SaveCheckpoint(p query.SaveCheckpointParams) query.Statemen
 
 const saveCheckpoint = `-- name: SaveCheckpoint :exec
 INSERT INTO ` + "`" + `zqprefix_outbox_position` + "`" + ` (id, revision, topic, began_at, positions)
-VALUES (?, ?, ?, COALESCE(CAST(? AS SIGNED), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))), ?)
+VALUES (?, ?, ?, COALESCE(NULLIF(CAST(? AS SIGNED), 0), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))), ?)
 ON DUPLICATE KEY UPDATE revision = VALUES(revision), positions = VALUES(positions)
 `

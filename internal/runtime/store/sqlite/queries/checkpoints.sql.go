@@ -64,6 +64,6 @@ func (s *Statements) SaveCheckpoint(p query.SaveCheckpointParams) query.Statemen
 
 const saveCheckpoint = `-- name: SaveCheckpoint :exec
 INSERT INTO "zqprefix_outbox_position" (id, revision, topic, began_at, positions)
-VALUES (?1, ?2, ?3, COALESCE(CAST(?4 AS INTEGER), CAST(unixepoch('subsec') * 1000000 AS INTEGER)), ?5)
+VALUES (?1, ?2, ?3, COALESCE(NULLIF(CAST(?4 AS INTEGER), 0), CAST(unixepoch('subsec') * 1000000 AS INTEGER)), ?5)
 ON CONFLICT (id) DO UPDATE SET revision = excluded.revision, positions = excluded.positions
 `
