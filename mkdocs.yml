@@ -74,6 +74,7 @@ nav:
       - runbook.md
       - operations/tracing.md
       - operations/scaling.md
+      - operations/broker-losses.md
       - operations/reconciliation.md
       - operations/databases.md
       - operations/mysql.md

@@ -175,6 +175,18 @@ package outbox
 //     publishes can exceed Concurrency. A fixed share per topic would slow a relay that has only
 //     one.
 //
+// # Brokers that lose their tail
+//
+// A PositionReader records where the broker has stored each event. Package tail keeps the last
+// positions of each shard and partition, and decides when they are read back. Each settle also
+// writes them to outbox_position, in the form that package checkpoint defines, so the next owner of
+// a shard checks them before it publishes.
+//
+// After a loss, the topic's attempts fail as in an outage. restoration waits until the acknowledged
+// events are settled, goes back through the checkpoints to the last that the broker has, and stores
+// that the later ones are lost. resend then publishes the retained events from there. Positions
+// belong to shards, because another relay's resend can put its events back in their old positions.
+//
 // # Large payloads
 //
 // A read divides the free part of MaxInFlightBytes between the rows that it asks for, and returns

@@ -25,6 +25,7 @@
 //   - If it has secrets, read them with [Reloading].
 //   - If it cannot count its backlog, return errors.ErrUnsupported from Lag, except in an outage.
 //   - If a setting can make it lose events, implement outbox.DurabilityChecker.
+//   - If it keeps a log whose end it can lose, implement outbox.PositionReader.
 //   - If it has a size limit, implement outbox.SizeLimiter.
 //   - If its client can publish asynchronously, implement outbox.BatchPublisher. That saves a
 //     goroutine wake-up and a write per event, but a slow message delays its batch by up to

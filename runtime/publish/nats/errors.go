@@ -124,6 +124,14 @@ func markCredentials(conn *nats.Conn, err error) error {
 	return err
 }
 
+// explainBuffer rewords the error of a client that buffers nothing while it reconnects.
+func explainBuffer(err error) error {
+	if errors.Is(err, nats.ErrReconnectBufExceeded) {
+		return fmt.Errorf("outboxnats: %w", nats.ErrConnectionReconnecting)
+	}
+	return err
+}
+
 // connectError is like setupError for the reason that there is no connection.
 func connectError(err error) error {
 	switch certificate := broker.CertificateError(err); {

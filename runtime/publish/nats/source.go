@@ -161,18 +161,18 @@ func deliveryOf(msg message) *subscribe.Delivery {
 type receipt struct{ msg message }
 
 // Ack implements subscribe.Receipt.
-func (r receipt) Ack(context.Context) error { return r.msg.Ack() }
+func (r receipt) Ack(context.Context) error { return explainBuffer(r.msg.Ack()) }
 
 // Nack implements subscribe.Receipt.
 func (r receipt) Nack(_ context.Context, delay time.Duration) error {
-	return r.msg.NakWithDelay(delay)
+	return explainBuffer(r.msg.NakWithDelay(delay))
 }
 
 // Release implements subscribe.Receipt.
-func (r receipt) Release(context.Context) error { return r.msg.Nak() }
+func (r receipt) Release(context.Context) error { return explainBuffer(r.msg.Nak()) }
 
 // Reject implements subscribe.Receipt. Servers before 2.10.4 ignore a termination with a reason.
-func (r receipt) Reject(context.Context, string) error { return r.msg.Term() }
+func (r receipt) Reject(context.Context, string) error { return explainBuffer(r.msg.Term()) }
 
 // Extend implements subscribe.Receipt.
-func (r receipt) Extend(context.Context) error { return r.msg.InProgress() }
+func (r receipt) Extend(context.Context) error { return explainBuffer(r.msg.InProgress()) }

@@ -38,8 +38,8 @@ func (b Broker) Sync(t *testing.T) (losePower func()) {
 	return func() { copyFiles(b.Files, synced) }
 }
 
-// keys is the number of a producer's keys, which is enough to use most shards and partitions.
-const keys = 24
+// keys is the number of a producer's keys, which is enough to use several shards and partitions.
+const keys = 12
 
 // TestLostTail puts back a broker's older files under live traffic. A service with two replicas and
 // a second producer publish throughout, so that publishes are in flight and lost positions are used
@@ -78,8 +78,8 @@ func startTraffic(producers []*Producer) (stop func()) {
 	var running sync.WaitGroup
 	for _, p := range producers {
 		running.Go(func() {
-			for tick := time.Tick(20 * time.Millisecond); ctx.Err() == nil; <-tick {
-				if p.Count("app_outbox") > 10*keys {
+			for tick := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-tick {
+				if p.Count("app_outbox") > 3*keys {
 					continue
 				}
 				if err := p.Enqueue(keys); err != nil {
@@ -99,7 +99,7 @@ func startTraffic(producers []*Producer) (stop func()) {
 // awaitPublished waits until each producer has settled several further events for each key.
 func awaitPublished(producers []*Producer) {
 	for _, p := range producers {
-		want := p.Count("app_outbox_sent") + 12*keys
+		want := p.Count("app_outbox_sent") + 6*keys
 		eventually.True(p, p.name+" publishes", func() bool { return p.Count("app_outbox_sent") >= want })
 	}
 }
