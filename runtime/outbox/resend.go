@@ -14,7 +14,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// maxRefusals is how often the broker may refuse a lost event before the topic continues without it.
+// maxRefusals is how often the broker may refuse a lost event before the relay skips it.
 const maxRefusals = 10
 
 // resend publishes the retained events of a loss, in the order in which they were settled. They do
@@ -88,7 +88,8 @@ func (r *resend) readPage(ctx context.Context) (page eventstore.FindEventsResult
 	}
 	err := bounded(ctx, r.store, r.config.Lease, read)
 
-	large := slices.IndexFunc(page.Events, func(e eventstore.EventStatus) bool { return e.Omitted > 0 })
+	large := slices.IndexFunc(page.Events,
+		func(e eventstore.EventStatus) bool { return e.Omitted > 0 })
 	if large > 0 {
 		page.Events = page.Events[:large]
 	} else if large == 0 {

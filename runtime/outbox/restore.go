@@ -69,7 +69,9 @@ func (r restoration) restoreLoss(ctx context.Context) error {
 	return err
 }
 
-func (r restoration) resendLoss(ctx context.Context, loss *tail.Loss, retention time.Duration) error {
+func (r restoration) resendLoss(
+	ctx context.Context, loss *tail.Loss, retention time.Duration,
+) error {
 	log := r.config.Logger.With("topic", r.topic.Name, "since", loss.Since.UTC())
 	resend := resend{restoration: r, loss: loss}
 	if retention > 0 {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"strconv"
 	"strings"
 	"testing"
@@ -110,7 +111,7 @@ func TestLostEventsPrecedeTheLaterOnesOfTheirKey(t *testing.T) {
 
 				w.Want("key a", w.broker.firsts("a"), "a1 a2 a3 a4")
 				w.Want("key b", w.broker.firsts("b"), "b1 b2")
-				w.Want("copies of the event that was kept", strings.Count(w.broker.String(), "a1"), 1)
+				w.Want("copies of the kept event", strings.Count(w.broker.String(), "a1"), 1)
 				w.Want("retained events", w.count("app_outbox_sent"), 6)
 			})
 		})
@@ -165,8 +166,7 @@ func TestLostEventsReturnWithoutAFurtherEvent(t *testing.T) {
 
 				w.Want("the log", w.broker, "a1 a2 a3")
 				again := w.broker.log[0].Message
-				w.Want("the first event", []any{again.ID, again.CreatedAt, again.Headers, again.Payload},
-					[]any{published.ID, published.CreatedAt, published.Headers, published.Payload})
+				w.Want("the first event is the same", reflect.DeepEqual(again, published), true)
 			})
 		})
 	}
@@ -245,7 +245,9 @@ func TestInterruptedResendIsFinishedByTheNextRelay(t *testing.T) {
 		w.post("a1 b1")
 		stop()
 		w.broker.losePower(0)
-		w.broker.before = func(*outbox.Message) error { return outbox.Unreachable(errors.New("down")) }
+		w.broker.before = func(*outbox.Message) error {
+			return outbox.Unreachable(errors.New("down"))
+		}
 		lost := w.broker.log[:2][1]
 
 		stop = w.startRelay()

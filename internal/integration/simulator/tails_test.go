@@ -21,7 +21,8 @@ func (c chooser) addLostTail(p plan) plan {
 	isUnrecoverable := func(s step) bool {
 		return s.Do == "purge" || strings.HasPrefix(s.Do, "events replay")
 	}
-	if !c.has["lost-tail"] || p.Local || p.Stores > 1 || slices.ContainsFunc(p.steps, isUnrecoverable) {
+	isSuitable := !p.Local && p.Stores == 1 && !slices.ContainsFunc(p.steps, isUnrecoverable)
+	if !c.has["lost-tail"] || !isSuitable {
 		return p
 	}
 

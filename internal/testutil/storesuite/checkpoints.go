@@ -91,7 +91,8 @@ func (w *world) runOnce(b *losingBroker, types ...outbox.PayloadType) []outbox.M
 func testLostTail(w *world) {
 	b := new(losingBroker)
 	for n := range int64(3) {
-		w.enqueue(outboxtest.Event{Entity: "a", N: 2*n + 1}, outboxtest.Event{Entity: "a", N: 2*n + 2})
+		w.enqueue(outboxtest.Event{Entity: "a", N: 2*n + 1},
+			outboxtest.Event{Entity: "a", N: 2*n + 2})
 		w.runOnce(b)
 	}
 

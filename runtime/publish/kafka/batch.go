@@ -39,7 +39,8 @@ func (p *publisher) sendApart(
 		client := p.spares.take()
 		if reused = client != nil; !reused {
 			var err error
-			if client, err = newProducer(p.positions, connectionOf(p.client.Client)...); err != nil {
+			client, err = newProducer(p.positions, connectionOf(p.client.Client)...)
+			if err != nil {
 				return // the errors stand, and the relay tries again
 			}
 		}
@@ -108,7 +109,8 @@ func send(ctx context.Context, client *producer, batch []*outbox.Message) []erro
 		answered := func(r *kgo.Record, err error) {
 			if err == nil && r.Offset >= 0 { // a broker may not know the offset of a duplicate
 				outbox.RecordPosition(ctx, &event, outbox.BrokerPosition{
-					Log: log, Partition: r.Partition, Offset: uint64(r.Offset), Checksum: checksumOf(r),
+					Log: log, Partition: r.Partition, Offset: uint64(r.Offset),
+					Checksum: checksumOf(r),
 				})
 			} else if errors.Is(err, context.Canceled) {
 				err = outbox.Unreachable(cmp.Or(context.Cause(records), err))

@@ -41,7 +41,9 @@ func newProducer(positions *positions, options ...kgo.Opt) (_ *producer, err err
 type connectHook struct{ producer *producer }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect. The connection waits until it returns.
-func (h connectHook) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, conn net.Conn, err error) {
+func (h connectHook) OnBrokerConnect(
+	_ kgo.BrokerMetadata, _ time.Duration, conn net.Conn, err error,
+) {
 	if err != nil {
 		return
 	}

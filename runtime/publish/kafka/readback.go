@@ -61,7 +61,9 @@ func checksumOf(r *kgo.Record) uint32 {
 func (p *publisher) Connections(string) uint64 { return 1 + p.positions.connections.Load() }
 
 // ReadBack implements outbox.PositionReader. It needs the right to read the topic.
-func (p *publisher) ReadBack(ctx context.Context, topic string, at []outbox.BrokerPosition) []error {
+func (p *publisher) ReadBack(
+	ctx context.Context, topic string, at []outbox.BrokerPosition,
+) []error {
 	found, err := p.positions.readLayout(ctx, topic)
 	if err != nil {
 		return slices.Repeat([]error{readBackError(topic, err)}, len(at))
@@ -78,7 +80,8 @@ func (p *publisher) ReadBack(ctx context.Context, topic string, at []outbox.Brok
 	var reads sync.WaitGroup
 	for number, places := range byPartition {
 		reads.Go(func() {
-			slices.SortFunc(places, func(a, b int) int { return cmp.Compare(at[a].Offset, at[b].Offset) })
+			slices.SortFunc(places,
+				func(a, b int) int { return cmp.Compare(at[a].Offset, at[b].Offset) })
 			log := logReader{client: p.positions.reader, place: place{topic, number}, layout: found}
 			for _, n := range places {
 				errs[n] = readBackError(topic, log.readBack(ctx, at[n]))
@@ -141,7 +144,8 @@ func (l *logReader) readBack(ctx context.Context, at outbox.BrokerPosition) erro
 	offset := int64(at.Offset)
 	l.records = slices.DeleteFunc(l.records, func(r *kgo.Record) bool { return r.Offset < offset })
 	if len(l.records) == 0 {
-		if err := l.fetch(ctx, leader, offset); err != nil && !errors.Is(err, kerr.OffsetOutOfRange) {
+		err := l.fetch(ctx, leader, offset)
+		if err != nil && !errors.Is(err, kerr.OffsetOutOfRange) {
 			return err
 		}
 	}
@@ -160,8 +164,8 @@ func (l *logReader) readBack(ctx context.Context, at outbox.BrokerPosition) erro
 	return l.compareWithBounds(ctx, offset)
 }
 
-// compareWithBounds judges an offset at which a fetch has returned nothing. A new leader reports the
-// log's end only once its high watermark has caught up, which the fetch does not wait for.
+// compareWithBounds judges an offset at which a fetch has returned nothing. A new leader reports
+// the log's end only once its high watermark has caught up, which the fetch does not wait for.
 func (l *logReader) compareWithBounds(ctx context.Context, offset int64) error {
 	asked := []*partition{{place: l.place}}
 	start, hasStart := listOffsets(ctx, l.client, asked, logStart)[l.place]
@@ -209,7 +213,7 @@ var decompressor = kgo.DefaultDecompressor()
 // readBackError marks err as outbox.PositionReader requires.
 func readBackError(topic string, err error) error {
 	switch {
-	case err == nil, errors.Is(err, outbox.ErrPositionLost), errors.Is(err, outbox.ErrTopicReplaced):
+	case err == nil, isAny(err, []error{outbox.ErrPositionLost, outbox.ErrTopicReplaced}):
 		return err
 	case isAny(err, forbidden):
 		return fmt.Errorf("%w: %w", outbox.ErrReadDenied, err)
@@ -217,7 +221,8 @@ func readBackError(topic string, err error) error {
 
 	err = fmt.Errorf("read back the last event of %q: %w", topic, err)
 	isNetworks := !errors.As(err, new(*kerr.Error)) && !errors.Is(err, errNothingFetched)
-	isLeaders := kerr.IsRetriable(err) && !isAny(err, []error{kerr.UnknownTopicOrPartition, kerr.CorruptMessage})
+	isLeaders := kerr.IsRetriable(err) &&
+		!isAny(err, []error{kerr.UnknownTopicOrPartition, kerr.CorruptMessage})
 	if isNetworks || isLeaders {
 		return outbox.Unreachable(markCredentials(err))
 	}

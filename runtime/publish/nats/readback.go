@@ -33,7 +33,9 @@ func (p *Publisher) Connections(string) uint64 {
 }
 
 // record passes the position of an acknowledged message to the relay.
-func (p *Publisher) record(ctx context.Context, m *outbox.Message, sent *nats.Msg, ack *jetstream.PubAck) {
+func (p *Publisher) record(
+	ctx context.Context, m *outbox.Message, sent *nats.Msg, ack *jetstream.PubAck,
+) {
 	log, isKnown := p.logs.Load(ack.Stream)
 	if !isKnown {
 		log = logOf(ack.Stream, "")
@@ -51,14 +53,18 @@ func checksumOf(h nats.Header) uint32 {
 
 // ReadBack implements outbox.PositionReader. It needs the right to $JS.API.STREAM.MSG.GET, and
 // avoids direct gets, which a replica that is behind may answer.
-func (p *Publisher) ReadBack(ctx context.Context, topic string, at []outbox.BrokerPosition) []error {
+func (p *Publisher) ReadBack(
+	ctx context.Context, topic string, at []outbox.BrokerPosition,
+) []error {
 	errs := make([]error, len(at))
 	if err := p.ready(); err != nil {
 		return slices.Repeat([]error{readBackError(outbox.Unreachable(err))}, len(at))
 	}
 
 	// The stream is described at most once, and after a message has been found missing.
-	describe := sync.OnceValues(func() (streamState, error) { return p.describeStreamOf(ctx, topic) })
+	describe := sync.OnceValues(func() (streamState, error) {
+		return p.describeStreamOf(ctx, topic)
+	})
 	if _, wasDescribed := p.described.Load(topic); !wasDescribed {
 		defer describe() // so that new positions can tell their stream from a later one
 	}
@@ -100,7 +106,8 @@ func (p *Publisher) readBack(
 		return err
 	case stream.Config.Name != name, created != "" && created != stream.createdAt():
 		return outbox.ErrTopicReplaced
-	case isPresent, at.Offset > stream.State.LastSeq, slices.Contains(stream.State.Lost.Msgs, at.Offset):
+	case isPresent, at.Offset > stream.State.LastSeq,
+		slices.Contains(stream.State.Lost.Msgs, at.Offset):
 		return outbox.ErrPositionLost
 	}
 	return nil // a limit, a purge, an acknowledgement or a deletion has removed it

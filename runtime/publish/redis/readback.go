@@ -98,7 +98,9 @@ type located struct {
 }
 
 // ReadBack implements outbox.PositionReader.
-func (p *publisher) ReadBack(ctx context.Context, topic string, at []outbox.BrokerPosition) []error {
+func (p *publisher) ReadBack(
+	ctx context.Context, topic string, at []outbox.BrokerPosition,
+) []error {
 	var ids []any
 	for _, position := range at {
 		ids = append(ids, entryID{position.Offset, position.Index}.String())

@@ -98,7 +98,10 @@ func TestServersUpkeepOfNATSIsNoLoss(t *testing.T) {
 			func(ctx context.Context, stream jetstream.Stream) error {
 				return stream.DeleteMsg(ctx, stream.CachedInfo().State.LastSeq)
 			})},
-		transporttest.Change{Name: "a limit", Removes: true, Do: func() { limit(1)(); limit(-1)() }},
+		transporttest.Change{Name: "a limit", Removes: true, Do: func() {
+			limit(1)()
+			limit(-1)()
+		}},
 		transporttest.Change{Name: "a purge and a restart", Removes: true, Do: func() {
 			onStream(t, js, func(ctx context.Context, stream jetstream.Stream) error {
 				return stream.Purge(ctx)

@@ -89,9 +89,11 @@ func TestServersUpkeepOfRedisIsNoLoss(t *testing.T) {
 			restart()
 		}},
 		transporttest.Change{Name: "a new replica", Do: func() {
-			redisenv.New(t, redisenv.Default(), "replicaof "+strings.Replace(s.Address(), ":", " ", 1))
+			primary := strings.Replace(s.Address(), ":", " ", 1)
+			redisenv.New(t, redisenv.Default(), "replicaof "+primary)
 			eventually.True(t, "the replica is online", func() bool {
-				return strings.Contains(admin.Info(t.Context(), "replication").Val(), "state=online")
+				info := admin.Info(t.Context(), "replication").Val()
+				return strings.Contains(info, "state=online")
 			})
 		}})
 }

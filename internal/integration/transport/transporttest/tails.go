@@ -100,7 +100,8 @@ func startTraffic(producers []*Producer) (stop func()) {
 func awaitPublished(producers []*Producer) {
 	for _, p := range producers {
 		want := p.Count("app_outbox_sent") + 6*keys
-		eventually.True(p, p.name+" publishes", func() bool { return p.Count("app_outbox_sent") >= want })
+		eventually.True(p, p.name+" publishes",
+			func() bool { return p.Count("app_outbox_sent") >= want })
 	}
 }
 
@@ -164,7 +165,8 @@ func TestNoLoss(t *testing.T, open func() transport.Transport, changes ...Change
 		p.ExpectEffects(p)
 
 		if p.Resent.Load() > 0 || p.HasLogged(" lost ") || p.HasLogged("created again") {
-			t.Fatalf("after %s: a loss was logged, and %d events resent", change.Name, p.Resent.Load())
+			t.Fatalf("after %s: a loss was logged, and %d events resent",
+				change.Name, p.Resent.Load())
 		}
 	}
 	eventually.Equal(t, "the broker's problems", p.Problems.Load, 0)
@@ -175,7 +177,8 @@ func (p *Producer) awaitAcknowledgements() {
 	config := p.Config()
 	defer config.Transport.Close()
 	topology := config.Topology()
-	s, err := config.Transport.Subscriber(p.Context(), topology, topology.Consumers[0], subscribe.Config{})
+	s, err := config.Transport.Subscriber(p.Context(), topology, topology.Consumers[0],
+		subscribe.Config{})
 	p.Must(err)
 	eventually.True(p, "the lag is 0", func() bool {
 		lag, err := s.Lag(p.Context())

@@ -9,9 +9,9 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 )
 
-// Thin merges neighbouring rows, so that a topic has a few dozen however long it is in use. A merged
-// row's period is at most twice the time from its end to the newest row. A relay that goes back
-// through the rows therefore resends at most about three times the period that was lost.
+// Thin merges neighbouring rows, so that a topic has a few dozen however long it is in use. A
+// merged row's period is at most twice the time from its end to the newest row. A relay that goes
+// back through the rows therefore resends at most about three times the period that was lost.
 //
 // Two relays may thin the same rows. Their results then overlap, and the next call merges them.
 func Thin(rows []eventstore.Checkpoint) (changes eventstore.ReplaceCheckpointsParams) {
