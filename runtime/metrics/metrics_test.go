@@ -62,7 +62,7 @@ var (
 // withoutEvents are the tables whose rows are no events.
 var withoutEvents = []string{
 	"outbox_meta", "outbox_schema", "outbox_relay", "outbox_shard", "outbox_retention",
-	"outbox_action", "inbox_attempt", "idempotency_key", "job", "job_control",
+	"outbox_position", "outbox_action", "inbox_attempt", "idempotency_key", "job", "job_control",
 	"inbox_hold", "inbox_backoff", "inbox_horizon", "inbox_position", "job_hold", "job_tracked",
 }
 
