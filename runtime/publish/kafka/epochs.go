@@ -10,11 +10,14 @@ import (
 
 // findLoss returns the loss of messages that a fetch reveals, and reports it, or returns nil.
 func (p *partition) findLoss(
-	ctx context.Context, client *kgo.Client, f kgo.FetchPartition,
+	ctx context.Context, client *kgo.Client, f kgo.FetchPartition, breaks uint64,
 ) *kgo.ErrDataLoss {
 	loss := p.resetIn(f)
 	if loss == nil {
 		loss = p.checkEpoch(ctx, client, f)
+	}
+	if loss == nil {
+		loss = p.checkSamples(ctx, client, f, breaks)
 	}
 	if loss != nil {
 		p.log.Error("the group's offset is not in the log: it is from another cluster or topic, "+

@@ -34,6 +34,7 @@ type member struct {
 	partitions map[place]*partition // that are assigned to it
 
 	joins             joinWatch
+	breaks            breakCounter
 	hasLostPartitions atomic.Bool
 
 	commitSoon  chan struct{} // has an element if the next commit is not to wait for its time
@@ -85,7 +86,7 @@ func (m *member) clientOptions(options []kgo.Opt, drainTimeout time.Duration) []
 		kgo.OnOffsetsFetched(m.assigned),
 		kgo.OnPartitionsRevoked(m.revoked),
 		kgo.OnPartitionsLost(m.lost),
-		kgo.WithHooks(&m.joins),
+		kgo.WithHooks(&m.joins, &m.breaks),
 	}))
 }
 
@@ -256,7 +257,7 @@ func (m *member) receive(client *kgo.Client, f kgo.FetchTopicPartition) {
 	if p == nil {
 		return
 	}
-	if loss := p.findLoss(m.ctx, client, f.FetchPartition); loss != nil {
+	if loss := p.findLoss(m.ctx, client, f.FetchPartition, m.breaks.Load()); loss != nil {
 		end([]*partition{p}) // since the offsets of what is lost are given to others
 		p = p.after(loss, m.log)
 		m.begin(p)

@@ -42,6 +42,8 @@ type partition struct {
 	ended      chan struct{}      // closed once nothing of it is being handled any more
 	changed    chan struct{}      // has an element if Fetch may find something
 
+	samples samples
+
 	hasDecoder bool
 	decoded    map[*kgo.Record]decodedRecord // belongs to Fetch
 	readsAll   bool                          // leaves no successors in the log; belongs to Fetch

@@ -64,10 +64,11 @@ func (p *publisher) Connections(string) uint64 { return 1 + p.positions.connecti
 func (p *publisher) ReadBack(
 	ctx context.Context, topic string, at []outbox.BrokerPosition,
 ) []error {
-	found, err := p.positions.readLayout(ctx, topic)
+	found, err := readLayout(ctx, p.positions.reader, topic)
 	if err != nil {
 		return slices.Repeat([]error{readBackError(topic, err)}, len(at))
 	}
+	p.positions.topics.Store(topic, found)
 
 	byPartition := map[int32][]int{}
 	for n, position := range at {
@@ -92,12 +93,12 @@ func (p *publisher) ReadBack(
 	return errs
 }
 
-func (p *positions) readLayout(ctx context.Context, name string) (layout, error) {
+func readLayout(ctx context.Context, client *kgo.Client, name string) (layout, error) {
 	topic := kmsg.NewMetadataRequestTopic()
 	topic.Topic = &name
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = append(request.Topics, topic)
-	answer, err := request.RequestWith(ctx, p.reader)
+	answer, err := request.RequestWith(ctx, client)
 	if err != nil {
 		return layout{}, err
 	} else if len(answer.Topics) == 0 {
@@ -113,7 +114,6 @@ func (p *positions) readLayout(ctx context.Context, name string) (layout, error)
 	for _, partition := range answer.Topics[0].Partitions {
 		found.leaders[partition.Partition] = partition.Leader
 	}
-	p.topics.Store(name, found)
 	return found, nil
 }
 

@@ -165,6 +165,7 @@ func (w *world) arguments() map[string]any {
 		"Maintain":           int64(0), "RedispatchCaused": some, "RedispatchSet": dead,
 		"ListBlocking": int32(20), "ListActions": int32(20),
 		"Diagnose": int32(16), "ListEnqueuedDelayed": int64(20),
+		"Revision": int64(1), "BeganAt": time.Time{}, "Positions": []byte{1},
 		"State": "dead", "Since": time.Time{}, "Before": time.Now(), "Error": "",
 		"Most": int64(20), "Numbers": []int64{1, 2, 3}, "ReplayID": some, "Topics": "",
 		"CountPurgeable": time.Now(), "CountHandled": int64(1),
