@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
 	personal "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
@@ -338,9 +340,11 @@ func TestErasedEventIsNotResent(t *testing.T) {
 	testTails(t, func(w *tailWorld) {
 		stop := w.startRelay()
 		w.enqueue(personal.OrderPlacedV2{Shop: "ann", CustomerID: ann, Email: "ann@shop.example"})
-		w.enqueue(personal.OrderPlacedV2{Shop: "other", Email: "other@shop.example"})
+		w.enqueue(personal.OrderPlacedV2{
+			Shop: "other", CustomerID: uuid.New(), Email: "other@shop.example",
+		})
 		stop()
-		w.Command(0, eraseAnn, withPersonal)
+		w.Command(0, eraseAnn+" --caught-up witness", withPersonal)
 
 		w.broker.losePower(0)
 		w.startRelay()
