@@ -25,6 +25,8 @@ type PositionReader interface {
 	//
 	//   - ErrPositionLost if the position is beyond the log's end, or has another message;
 	//   - ErrTopicReplaced if that is because the stream or topic was created again;
+	//   - ErrPositionRemoved if it was removed, but could later be mistaken for a lost one. The
+	//     relay then forgets the position;
 	//   - ErrReadDenied if the user may not read the message;
 	//   - ErrUnreachable if the partition is unavailable, so that a publish would fail too;
 	//   - none of these after any other failure, which does not delay publishing.
@@ -33,9 +35,10 @@ type PositionReader interface {
 
 // These are results of PositionReader.ReadBack.
 var (
-	ErrPositionLost  = tail.ErrLost
-	ErrTopicReplaced = tail.ErrReplaced
-	ErrReadDenied    = tail.ErrDenied
+	ErrPositionLost    = tail.ErrLost
+	ErrTopicReplaced   = tail.ErrReplaced
+	ErrPositionRemoved = tail.ErrRemoved
+	ErrReadDenied      = tail.ErrDenied
 )
 
 // BrokerPosition says where a broker has stored a message. The relay stores it, so a transport must

@@ -32,9 +32,12 @@ func (t *tails) restore(ctx context.Context, topic *tail.Topic, isPatient bool) 
 		}
 	}
 
-	if row, isReplaced := topic.TakeReplacement(); isReplaced {
+	rows, isReplaced := topic.TakeDropped()
+	if isReplaced {
 		r.alert(ctx, env.RelayLoss{Cause: "the broker's stream or topic was created again"})
-		_ = r.save(ctx, row) // after a failure, the next owner repeats the alert
+	}
+	if len(rows) > 0 {
+		_ = r.save(ctx, rows...) // after a failure, the next owner repeats the alert
 	}
 }
 
@@ -112,8 +115,8 @@ func (r restoration) alert(ctx context.Context, loss env.RelayLoss) {
 	}
 }
 
-func (r restoration) save(ctx context.Context, row eventstore.Checkpoint) error {
-	changes := eventstore.ReplaceCheckpointsParams{Save: []eventstore.Checkpoint{row}}
+func (r restoration) save(ctx context.Context, rows ...eventstore.Checkpoint) error {
+	changes := eventstore.ReplaceCheckpointsParams{Save: rows}
 	return r.persist(ctx, func() error { return r.replace(ctx, changes) })
 }
 

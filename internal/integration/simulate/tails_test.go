@@ -211,12 +211,16 @@ func TestLaterEventsDoNotHideALoss(t *testing.T) {
 			w.broker.addForeign(3)
 			w.post("a2 a3")
 			w.Want("the log while reading fails", w.broker, "- - - a2 a3")
+			for n := range 20 {
+				simulate.Pass(2 * time.Second) // which begins an era
+				w.post(fmt.Sprint("a", n+4))
+			}
 
 			stop()
 			w.broker.change(func() { w.broker.readError = nil })
 			w.startRelay()
 			simulate.Pass(time.Minute)
-			w.Want("the log", w.broker, "- - - a2 a3 a1 a2 a3")
+			w.Want("the lost event", strings.Contains(w.broker.String(), "a23 a1 a2 a3"), true)
 		})
 	})
 }
@@ -228,8 +232,10 @@ func TestUnavailablePartitionHoldsItsEventsButARefusedReadDoesNot(t *testing.T) 
 		w.broker.change(func() { w.broker.readError = outbox.Unreachable(errors.New("no leader")) })
 		w.broker.losePower(1)
 		w.post("a2")
-		simulate.Pass(time.Minute)
+		simulate.Pass(50 * time.Second)
 		w.Want("the log without a leader", w.broker, "a1")
+		simulate.Pass(time.Minute)
+		w.Want("the log once only reads have failed for a minute", w.broker, "a1 a2")
 
 		w.broker.change(func() { w.broker.readError = outbox.ErrReadDenied })
 		simulate.Pass(time.Minute)

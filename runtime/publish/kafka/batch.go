@@ -115,7 +115,7 @@ func send(ctx context.Context, client *producer, batch []*outbox.Message) []erro
 			} else if errors.Is(err, context.Canceled) {
 				err = outbox.Unreachable(cmp.Or(context.Cause(records), err))
 			}
-			done()
+			done(i)
 			answers <- answer{i, markThrottled(client.Client, err)}
 		}
 

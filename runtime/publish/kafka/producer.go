@@ -73,26 +73,31 @@ func (h connectHook) OnBrokerConnect(
 // is for the records. Unlike ctx, it ends only if they must not be sent.
 func (p *producer) track(
 	ctx context.Context, batch []*outbox.Message,
-) (_ context.Context, done func()) {
-	keys := make([]string, len(batch)) // the client may keep the records longer than the messages
+) (_ context.Context, done func(message int)) {
+	topic := batch[0].Topic
+	keys := make([]string, len(batch)) // of the messages that are not done; guarded by p.mu
 	for i, m := range batch {
 		keys[i] = m.Key
 	}
-	concerns := p.positions.concerning(batch[0].Topic, keys...)
+
 	records, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	s := &sending{cancel: cancel, left: len(batch), confirm: func() error {
 		if records.Err() != nil {
 			return context.Cause(records)
 		}
+		p.mu.Lock()
+		concerns := p.positions.concerning(topic, slices.Clone(keys)...)
+		p.mu.Unlock()
 		return outbox.ConfirmPositions(ctx, concerns)
 	}}
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.sendings[s] = struct{}{}
-	return records, func() {
+	return records, func(message int) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
+		keys[message] = ""
 		if s.left--; s.left == 0 {
 			delete(p.sendings, s)
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -35,7 +36,6 @@ type positions struct {
 
 // layout describes a topic's partitions.
 type layout struct {
-	id      [16]byte
 	log     string
 	leaders map[int32]int32 // by partition; negative if there is none
 }
@@ -107,9 +107,9 @@ func readLayout(ctx context.Context, client *kgo.Client, name string) (layout, e
 		return layout{}, err
 	}
 
-	found := layout{id: answer.Topics[0].TopicID, log: logPrefix, leaders: map[int32]int32{}}
-	if found.id != [16]byte{} {
-		found.log += hex.EncodeToString(found.id[:])
+	found := layout{log: logPrefix, leaders: map[int32]int32{}}
+	if id := answer.Topics[0].TopicID; id != [16]byte{} {
+		found.log += hex.EncodeToString(id[:])
 	}
 	for _, partition := range answer.Topics[0].Partitions {
 		found.leaders[partition.Partition] = partition.Leader
@@ -123,6 +123,9 @@ type logReader struct {
 	place
 	layout
 	records []*kgo.Record // of the last fetch, which may have the next position too
+
+	start, end int64
+	hasBounds  bool // they are read only if a record is missing
 }
 
 // errNothingFetched follows a fetch that a quota has delayed, among others.
@@ -142,55 +145,79 @@ func (l *logReader) readBack(ctx context.Context, at outbox.BrokerPosition) erro
 	}
 
 	offset := int64(at.Offset)
-	l.records = slices.DeleteFunc(l.records, func(r *kgo.Record) bool { return r.Offset < offset })
-	if len(l.records) == 0 {
-		err := l.fetch(ctx, leader, offset)
-		if err != nil && !errors.Is(err, kerr.OffsetOutOfRange) {
-			return err
-		}
-	}
-
+	isInLog, err := l.seek(ctx, leader, offset)
 	switch {
+	case err != nil:
+		return err
 	case len(l.records) > 0 && l.records[0].Offset == offset:
 		if checksumOf(l.records[0]) == at.Checksum {
 			return nil
 		}
 		return missing
-	case hasOtherID:
+	case hasOtherID, !isInLog && offset >= l.end:
 		return missing
-	case len(l.records) > 0:
-		return nil // compaction has removed it
 	}
-	return l.compareWithBounds(ctx, offset)
+	return nil // retention or compaction has removed it
 }
 
-// compareWithBounds judges an offset at which a fetch has returned nothing. A new leader reports
-// the log's end only once its high watermark has caught up, which the fetch does not wait for.
-func (l *logReader) compareWithBounds(ctx context.Context, offset int64) error {
+// seek leaves the records from an offset on in l.records, if the offset is within the log's bounds.
+func (l *logReader) seek(ctx context.Context, leader int32, offset int64) (isInLog bool, _ error) {
+	l.records = slices.DeleteFunc(l.records, func(r *kgo.Record) bool { return r.Offset < offset })
+	if len(l.records) > 0 {
+		return true, nil
+	}
+
+	if !l.hasBounds {
+		err := l.fetch(ctx, leader, offset, 0)
+		if !errors.Is(err, kerr.OffsetOutOfRange) && !errors.Is(err, errNothingFetched) {
+			return true, err
+		}
+		if err := l.readBounds(ctx); err != nil {
+			return false, err
+		}
+	}
+	if offset < l.start || offset >= l.end {
+		return false, nil
+	}
+	// Another producer may have reached the offset since the first fetch.
+	return true, l.fetch(ctx, leader, offset, fetchWait)
+}
+
+// readBounds is needed because a fetch cannot tell the log's end from a high watermark that is
+// behind. A new leader reports the end only once its high watermark has caught up.
+func (l *logReader) readBounds(ctx context.Context) error {
 	asked := []*partition{{place: l.place}}
 	start, hasStart := listOffsets(ctx, l.client, asked, logStart)[l.place]
 	end, hasEnd := listOffsets(ctx, l.client, asked, logEnd)[l.place]
-	switch {
-	case !hasStart || !hasEnd:
+	if !hasStart || !hasEnd {
 		return kerr.OffsetNotAvailable
-	case offset < start:
-		return nil
-	case offset >= end:
-		return outbox.ErrPositionLost
 	}
-	return errNothingFetched
+	l.start, l.end, l.hasBounds = start, end, true
+	return nil
 }
 
-// fetch reads the batch of records that has an offset, or else the next one.
-func (l *logReader) fetch(ctx context.Context, leader int32, offset int64) error {
+// fetchWait is for a record that must exist, which a broker may have to load from remote storage.
+const fetchWait = time.Second
+
+// fetchByName is a request that names its topic, because some brokers give topics no id.
+type fetchByName struct{ *kmsg.FetchRequest }
+
+func (fetchByName) MaxVersion() int16 { return 12 }
+
+// fetch reads the batch that has an offset, or else the next one. After compaction, that batch may
+// have no record from the offset on.
+func (l *logReader) fetch(
+	ctx context.Context, leader int32, offset int64, wait time.Duration,
+) error {
 	asked := kmsg.NewFetchRequestTopicPartition()
 	asked.Partition, asked.FetchOffset = l.number, offset
 	asked.PartitionMaxBytes = 1 // a broker always returns the first batch
 	request := kmsg.NewPtrFetchRequest()
+	request.MinBytes, request.MaxWaitMillis = 1, int32(wait.Milliseconds())
 	request.Topics = []kmsg.FetchRequestTopic{
-		{Topic: l.topic, TopicID: l.id, Partitions: []kmsg.FetchRequestTopicPartition{asked}},
+		{Topic: l.topic, Partitions: []kmsg.FetchRequestTopicPartition{asked}},
 	}
-	response, err := l.client.Broker(int(leader)).RetriableRequest(ctx, request)
+	response, err := l.client.Broker(int(leader)).RetriableRequest(ctx, fetchByName{request})
 	if err != nil {
 		return err
 	}
@@ -201,10 +228,13 @@ func (l *logReader) fetch(ctx context.Context, leader int32, offset int64) error
 	} else if len(answer.Topics) == 0 || len(answer.Topics[0].Partitions) == 0 {
 		return errNothingFetched
 	}
+	batches := &answer.Topics[0].Partitions[0]
 	fetched, _ := kgo.ProcessFetchPartition(
 		kgo.ProcessFetchPartitionOpts{Offset: offset, KeepControlRecords: true},
-		&answer.Topics[0].Partitions[0], decompressor, nil)
-	l.records = fetched.Records
+		batches, decompressor, nil)
+	if l.records = fetched.Records; fetched.Err == nil && len(batches.RecordBatches) == 0 {
+		return errNothingFetched
+	}
 	return fetched.Err
 }
 

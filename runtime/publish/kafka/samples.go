@@ -105,16 +105,14 @@ func (s *samples) findEnd(
 		if want.offset < start {
 			break
 		}
-		switch err := log.fetch(ctx, found.leaders[at.number], want.offset); {
+		switch err := log.fetch(ctx, found.leaders[at.number], want.offset, fetchWait); {
 		case errors.Is(err, kerr.OffsetOutOfRange):
 			continue
 		case err != nil:
 			return 0, err
-		case len(log.records) == 0:
-			return 0, errNothingFetched
 		}
 
-		isCompacted := log.records[0].Offset > want.offset
+		isCompacted := len(log.records) == 0 || log.records[0].Offset > want.offset
 		if isCompacted || sampleOf(log.records[0]) == want {
 			return want.offset + 1, nil
 		}

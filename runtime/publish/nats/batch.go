@@ -97,6 +97,7 @@ func (b *batch) publish(numbers []int) (unheard []int) {
 		return nil
 	}
 
+	positions := b.newRecorder()
 	var corrections sync.WaitGroup
 	defer corrections.Wait()
 	for n, answer := range b.send(numbers) {
@@ -108,13 +109,13 @@ func (b *batch) publish(numbers []int) (unheard []int) {
 		case !came:
 			b.errs[i] = b.unanswered(context.Cause(b.connected))
 		case errors.Is(err, jetstream.ErrNoStreamResponse):
-			b.unheard.Add(1)
+			b.noteUnheard()
 			unheard = append(unheard, i)
 		default: // whatever has become of the context or the connection since it came
 			ctx := context.Background()
 			b.errs[i] = b.outcome(ctx, ctx, b.messages[i].Topic, ack, err)
 			if b.errs[i] == nil {
-				b.record(b.ctx, b.messages[i], answer.Msg(), ack)
+				positions.record(b.ctx, b.messages[i], answer.Msg(), ack)
 			}
 			if isDropped(ack, b.errs[i]) {
 				corrections.Go(func() {

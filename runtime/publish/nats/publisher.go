@@ -68,8 +68,9 @@ type Publisher struct {
 	acceptsLoss bool
 
 	unheard   atomic.Uint64 // counts the publishes that found no responder
-	logs      sync.Map      // by stream, the Log of its positions
-	described sync.Map      // the topics whose stream is in logs
+	isUnheard atomic.Bool   // no publish has been acknowledged since
+	created   sync.Map      // by stream, the time of its creation
+	described sync.Map      // the topics whose stream is in created
 }
 
 var _ outbox.Publisher = (*Publisher)(nil)
@@ -142,6 +143,7 @@ func (p *Publisher) Publish(ctx context.Context, m *outbox.Message) error {
 func (p *Publisher) send(
 	ctx, connected context.Context, m *outbox.Message, msg *nats.Msg,
 ) (ack *jetstream.PubAck, err error) {
+	positions := p.newRecorder()
 	for n := 1; ; n++ {
 		if err := p.confirm(ctx); err != nil {
 			return nil, err
@@ -150,14 +152,14 @@ func (p *Publisher) send(
 		if !errors.Is(err, jetstream.ErrNoStreamResponse) {
 			break
 		}
-		p.unheard.Add(1)
+		p.noteUnheard()
 		if n >= p.attempts || !waits.Sleep(connected, p.retryDelay) {
 			break
 		}
 	}
 
 	if err = p.outcome(ctx, connected, msg.Subject, ack, err); err == nil {
-		p.record(ctx, m, msg, ack)
+		positions.record(ctx, m, msg, ack)
 	}
 	return ack, err
 }

@@ -19,9 +19,27 @@ import (
 
 var _ outbox.PositionReader = (*Publisher)(nil)
 
-// A position's Log is "nats STREAM CREATED", and is a stored format. The time of the stream's
-// creation is empty if it was not known.
+// origin is stored as a position's Log.
+type origin struct {
+	stream  string
+	created string // the time of the stream's creation, or "" if it was not known
+	server  string // the id of the client's server, which changes when that restarts
+}
+
 const logPrefix = "nats "
+
+func (o origin) String() string { return logPrefix + o.stream + " " + o.created + " " + o.server }
+
+func parseOrigin(log string) (o origin, isOurs bool) {
+	text, isOurs := strings.CutPrefix(log, logPrefix)
+	o.stream, text, _ = strings.Cut(text, " ")
+	o.created, o.server, _ = strings.Cut(text, " ")
+	return o, isOurs
+}
+
+// tooLarge is the Checksum of a message that is not read back. The answer has its body in base64,
+// and a leaf node closes its connection if that exceeds the limit on payloads.
+const tooLarge = 0
 
 // readsAtOnce limits the messages that are read back together.
 const readsAtOnce = 16
@@ -32,20 +50,45 @@ func (p *Publisher) Connections(string) uint64 {
 	return 1 + p.js.Conn().Stats().Reconnects + p.unheard.Load()
 }
 
-// record passes the position of an acknowledged message to the relay.
-func (p *Publisher) record(
-	ctx context.Context, m *outbox.Message, sent *nats.Msg, ack *jetstream.PubAck,
-) {
-	log, isKnown := p.logs.Load(ack.Stream)
-	if !isKnown {
-		log = logOf(ack.Stream, "")
-	}
-	outbox.RecordPosition(ctx, m, outbox.BrokerPosition{
-		Log: log.(string), Offset: ack.Sequence, Checksum: checksumOf(sent.Header),
-	})
+// noteUnheard follows a publish that has found no responder.
+func (p *Publisher) noteUnheard() {
+	p.unheard.Add(1)
+	p.isUnheard.Store(true)
 }
 
-func logOf(stream, created string) string { return logPrefix + stream + " " + created }
+// recorder passes the positions of one connection's acknowledged messages to the relay.
+type recorder struct {
+	publisher *Publisher
+	origin    origin
+	log       string
+	maxBytes  int
+}
+
+func (p *Publisher) newRecorder() *recorder {
+	conn := p.js.Conn()
+	return &recorder{
+		publisher: p, origin: origin{server: conn.ConnectedServerId()},
+		maxBytes: int(conn.MaxPayload()) * 7 / 10,
+	}
+}
+
+func (r *recorder) record(
+	ctx context.Context, m *outbox.Message, sent *nats.Msg, ack *jetstream.PubAck,
+) {
+	if ack.Stream != r.origin.stream {
+		created, _ := r.publisher.created.Load(ack.Stream)
+		r.origin.stream = ack.Stream
+		r.origin.created, _ = created.(string)
+		r.log = r.origin.String()
+		r.publisher.isUnheard.Store(false)
+	}
+
+	at := outbox.BrokerPosition{Log: r.log, Offset: ack.Sequence, Checksum: tooLarge}
+	if len(sent.Data) <= r.maxBytes {
+		at.Checksum = checksumOf(sent.Header)
+	}
+	outbox.RecordPosition(ctx, m, at)
+}
 
 func checksumOf(h nats.Header) uint32 {
 	return crc32.ChecksumIEEE([]byte(withoutHash(h.Get(jetstream.MsgIDHeader))))
@@ -58,7 +101,7 @@ func (p *Publisher) ReadBack(
 ) []error {
 	errs := make([]error, len(at))
 	if err := p.ready(); err != nil {
-		return slices.Repeat([]error{readBackError(outbox.Unreachable(err))}, len(at))
+		return slices.Repeat([]error{p.readBackError(outbox.Unreachable(err))}, len(at))
 	}
 
 	// The stream is described at most once, and after a message has been found missing.
@@ -75,7 +118,7 @@ func (p *Publisher) ReadBack(
 		slots <- struct{}{}
 		reads.Go(func() {
 			defer func() { <-slots }()
-			errs[n] = readBackError(p.readBack(ctx, at[n], describe))
+			errs[n] = p.readBackError(p.readBack(ctx, at[n], describe))
 		})
 	}
 	reads.Wait()
@@ -85,46 +128,95 @@ func (p *Publisher) ReadBack(
 func (p *Publisher) readBack(
 	ctx context.Context, at outbox.BrokerPosition, describe func() (streamState, error),
 ) error {
-	log, isOurs := strings.CutPrefix(at.Log, logPrefix)
+	from, isOurs := parseOrigin(at.Log)
 	if !isOurs {
 		return nil
 	}
-	name, created, _ := strings.Cut(log, " ")
 
-	stored, err := p.getMessage(ctx, name, at.Offset)
-	isPresent := err == nil
-	if isPresent {
-		if header, _ := nats.DecodeHeadersMsg(stored.Hdrs); checksumOf(header) == at.Checksum {
-			return nil
-		}
-	} else if !hasCode(err, jetstream.JSErrCodeMessageNotFound, jetstream.JSErrCodeStreamNotFound) {
+	// A cluster does not answer while the stream's server is down, but its description says so.
+	first, cancel := context.WithTimeout(ctx, lookupTimeout(ctx))
+	defer cancel()
+	found, err := p.find(first, from.stream, at)
+	if found == same || errors.Is(err, nats.ErrPermissionViolation) {
+		return err
+	}
+	stream, err := describe()
+	if err != nil {
 		return err
 	}
 
-	switch stream, err := describe(); {
-	case err != nil:
-		return err
-	case stream.Config.Name != name, created != "" && created != stream.createdAt():
+	// Another producer may have reached the sequence since the first request.
+	isReached := at.Offset <= stream.State.LastSeq
+	if isReached {
+		if found, err = p.find(ctx, from.stream, at); found == same || err != nil {
+			return err
+		}
+	}
+
+	switch {
+	case stream.replaces(from):
 		return outbox.ErrTopicReplaced
-	case isPresent, at.Offset > stream.State.LastSeq,
-		slices.Contains(stream.State.Lost.Msgs, at.Offset):
+	case found == other, !isReached:
+		return outbox.ErrPositionLost
+	case found == unread, !stream.mayHaveGapAt(at.Offset):
+		return nil // a limit, a purge or an acknowledgement has removed it
+	case from.server != p.js.Conn().ConnectedServerId():
 		return outbox.ErrPositionLost
 	}
-	return nil // a limit, a purge, an acknowledgement or a deletion has removed it
+	return outbox.ErrPositionRemoved
 }
 
-// streamState is the part of a stream's description that concerns positions.
-type streamState struct {
-	Config  struct{ Name string }
-	Created time.Time
-	State   struct {
-		LastSeq uint64 `json:"last_seq"`
-		// Lost lists the messages that the server found damaged or missing when it started.
-		Lost struct{ Msgs []uint64 }
+// finding is what a stream has at a position.
+type finding int
+
+const (
+	none finding = iota
+	same
+	other
+	unread
+)
+
+func (p *Publisher) find(
+	ctx context.Context, stream string, at outbox.BrokerPosition,
+) (finding, error) {
+	if at.Checksum == tooLarge {
+		return unread, nil
 	}
+	stored, err := p.getMessage(ctx, stream, at.Offset)
+	if hasCode(err, jetstream.JSErrCodeMessageNotFound, jetstream.JSErrCodeStreamNotFound) {
+		return none, nil
+	} else if err != nil {
+		return none, err
+	}
+
+	if header, _ := nats.DecodeHeadersMsg(stored.Hdrs); checksumOf(header) != at.Checksum {
+		return other, nil
+	}
+	return same, nil
 }
+
+// streamState is a stream's description.
+type streamState jetstream.StreamInfo
 
 func (s streamState) createdAt() string { return s.Created.UTC().Format(time.RFC3339Nano) }
+
+// replaces reports whether the stream is a later one than a position's. Some servers change the time
+// of a stream's creation when they restart, but its first message is then older than that time.
+func (s streamState) replaces(from origin) bool {
+	before, err := time.Parse(time.RFC3339Nano, from.created)
+	hasOlderMessage := s.State.Msgs > 0 && s.State.FirstTime.Before(s.Created)
+	return s.Config.Name != from.stream || err == nil && s.Created.After(before) && !hasOlderMessage
+}
+
+// mayHaveGapAt reports whether only a deletion or a power failure explains a missing message. If a
+// server's index has reached the disk but the last messages have not, the server counts them as
+// deleted. Only the restart tells that from a real deletion.
+func (s streamState) mayHaveGapAt(sequence uint64) bool {
+	c := s.Config
+	removesAny := c.Retention != jetstream.LimitsPolicy || c.MaxMsgsPerSubject > 0 ||
+		c.AllowMsgTTL || c.AllowRollup
+	return sequence >= s.State.FirstSeq && c.Replicas <= 1 && !removesAny
+}
 
 // describeStreamOf describes the stream that now has a topic, and remembers it for new positions.
 func (p *Publisher) describeStreamOf(ctx context.Context, topic string) (s streamState, _ error) {
@@ -137,7 +229,7 @@ func (p *Publisher) describeStreamOf(ctx context.Context, topic string) (s strea
 	if err := p.ask(ctx, "STREAM.INFO."+names.Streams[0], struct{}{}, &s); err != nil {
 		return s, err
 	}
-	p.logs.Store(s.Config.Name, logOf(s.Config.Name, s.createdAt()))
+	p.created.Store(s.Config.Name, s.createdAt())
 	p.described.Store(topic, true)
 	return s, nil
 }
@@ -173,8 +265,10 @@ func (p *Publisher) ask(ctx context.Context, operation string, request, reply an
 	return json.Unmarshal(answer.Data, reply)
 }
 
-// codeStreamOffline says that no server of a stream is running.
-const codeStreamOffline jetstream.ErrorCode = 10118
+const (
+	codeNoLeader      jetstream.ErrorCode = 10008 // of the cluster, or of a stream
+	codeStreamOffline jetstream.ErrorCode = 10118 // no server of the stream is running
+)
 
 func hasCode(err error, codes ...jetstream.ErrorCode) bool {
 	failure, ok := errors.AsType[*jetstream.APIError](err)
@@ -182,8 +276,9 @@ func hasCode(err error, codes ...jetstream.ErrorCode) bool {
 }
 
 // readBackError marks err as outbox.PositionReader requires. A stream can take messages while
-// JetStream's API is unavailable, so few failures are outages.
-func readBackError(err error) error {
+// JetStream's API is unavailable, so silence is an outage only if a publish has met it too.
+func (p *Publisher) readBackError(err error) error {
+	isSilence := errors.Is(err, context.DeadlineExceeded) || hasCode(err, codeNoLeader)
 	switch {
 	case err == nil:
 		return nil
@@ -191,7 +286,7 @@ func readBackError(err error) error {
 		hasCode(err, jetstream.JSErrCodeJetStreamNotEnabledForAccount):
 		err = fmt.Errorf("%w: %w", outbox.ErrReadDenied, err)
 	case errors.Is(err, nats.ErrDisconnected), errors.Is(err, nats.ErrReconnectBufExceeded),
-		hasCode(err, codeStreamOffline):
+		hasCode(err, codeStreamOffline), isSilence && p.isUnheard.Load():
 		err = outbox.Unreachable(err)
 	}
 	return fmt.Errorf("outboxnats: read back the last event: %w", err)

@@ -211,7 +211,7 @@ func (t *Transport) checkStream(
 	}
 	r.CompareRetention(topology, topic, retention)
 
-	if _, err := t.server.locate(ctx, topic, []any{"0-1"}); isRefusal(err) {
+	if _, err := t.server.locate(ctx, topic, []any{"0-1"}); isDenial(err) {
 		about.CannotReadBack("allow EVAL, XRANGE, XINFO and GET")
 	}
 

@@ -106,9 +106,9 @@ func (p *publisher) ReadBack(
 		ids = append(ids, entryID{position.Offset, position.Index}.String())
 	}
 	stream, err := p.server.locate(ctx, topic, ids)
-	if isRefusal(err) {
+	if isDenial(err) {
 		err = fmt.Errorf("%w: %w", outbox.ErrReadDenied, err)
-	} else if err != nil {
+	} else if err != nil && !isRefusal(err) {
 		err = outbox.Unreachable(markCredentials(fmt.Errorf("read back the last event: %w", err)))
 	}
 	if err != nil {
@@ -126,7 +126,22 @@ func (p *publisher) ReadBack(
 			errs[n] = stream.judge(entryID{position.Offset, position.Index}, from)
 		}
 	}
+
+	// Entries from before a restart look lost if their stream has since been deleted.
+	if slices.Contains(errs, outbox.ErrTopicReplaced) {
+		for n, err := range errs {
+			if err != nil {
+				errs[n] = outbox.ErrTopicReplaced
+			}
+		}
+	}
 	return errs
+}
+
+// isDenial tells a missing right or command from other refusals, which may pass.
+func isDenial(err error) bool {
+	return errors.As(err, new(refusal)) ||
+		hasReply(err, "NOPERM", "ERR The user executing", "ERR ACL failure")
 }
 
 // locate looks for entries on a stream's primary.
@@ -162,11 +177,9 @@ func (s located) judge(id entryID, from origin) error {
 	isDeleted := !id.isAfter(parseID(s.LastDeleted))
 
 	switch {
-	case s.Found[id.String()]:
-		return nil
 	case from.identity != "" && s.Identity != "" && from.identity != s.Identity:
-		return outbox.ErrTopicReplaced
-	case isTrimmed, isDeleted:
+		return outbox.ErrTopicReplaced // even if the entry is there, earlier ones are not
+	case s.Found[id.String()], isTrimmed, isDeleted:
 		return nil
 	case from.run == s.run && !hasOlderEntry:
 		return outbox.ErrTopicReplaced

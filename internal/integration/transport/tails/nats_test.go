@@ -4,7 +4,9 @@ package tails_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -109,6 +111,54 @@ func TestServersUpkeepOfNATSIsNoLoss(t *testing.T) {
 			s.Stop()
 			check(t, s.Restart())
 		}})
+}
+
+// The server's index can reach the disk before its messages, which it then counts as deleted.
+func TestServersGapInNATSIsALossUnlessItsMessageWasSeenDeleted(t *testing.T) {
+	t.Parallel()
+	files := filepath.Join(t.TempDir(), "files")
+	s := startNATS(t, natsenv.Config{StoreDir: files})
+	js := connectNATS(t, s.URL())
+	p := transporttest.NewProducer(t, "shop", natsAt(t, s.URL()))
+	runRelay := func(keys int) {
+		stop := p.Start("relay")
+		p.Publish(keys)
+		stop()
+	}
+	messages := func() (n uint64) {
+		onStream(t, js, func(_ context.Context, stream jetstream.Stream) error {
+			n = stream.CachedInfo().State.Msgs
+			return nil
+		})()
+		return n
+	}
+
+	runRelay(3)
+	onStream(t, js, func(ctx context.Context, stream jetstream.Stream) error {
+		return stream.DeleteMsg(ctx, 3)
+	})()
+	rows := p.Count("app_outbox_position")
+	stop := p.Start("relay")
+	eventually.True(t, "the relay forgets the position",
+		func() bool { return p.Count("app_outbox_position") > rows })
+	stop()
+
+	s.Stop()
+	block := filepath.Join(files, "jetstream", "$G", "streams", things, "msgs", "1.blk")
+	synced, err := os.ReadFile(block)
+	check(t, errors.Join(err, s.Restart()))
+	runRelay(4)
+	if n := p.Resent.Load(); n > 0 {
+		t.Fatalf("%d events were resent after a deletion and a restart", n)
+	}
+
+	s.Stop()
+	check(t, errors.Join(os.WriteFile(block, synced, 0o600), s.Restart()))
+	if n := messages(); n != 2 {
+		t.Fatalf("the stream has %d messages after the power failure, want 2", n)
+	}
+	p.Start("relay")
+	eventually.True(t, "the lost events return", func() bool { return messages() >= 6 })
 }
 
 func startNATSCluster(t *testing.T) (servers map[string]*server.Server, urls string) {

@@ -16,6 +16,9 @@ const (
 	minCheckInterval, maxCheckInterval = 10 * time.Second, 5 * time.Minute
 	// rereadDelay separates the checks of a partition that is unavailable.
 	rereadDelay = 250 * time.Millisecond
+	// maxUnavailable is how long reads alone can hold a partition. A publish then tries it, because
+	// a quota, for example, can delay reads but not writes.
+	maxUnavailable = time.Minute
 	// deniedPause follows a refusal, because a broker logs each one.
 	deniedPause = 5 * time.Minute
 )
@@ -28,7 +31,8 @@ type checker struct {
 	checkedAt       time.Time     // when the latest check ended
 
 	// unavailable has the outages that the latest check found, by partition.
-	unavailable map[int32]error
+	unavailable      map[int32]error
+	unavailableSince time.Time // zero after a check without one, and after any sign of an outage
 	// failure is any other error of the latest check. It holds no event.
 	failure      error
 	failingSince time.Time
@@ -143,13 +147,25 @@ func (t *Topic) readBack(
 	return results
 }
 
+// isAccountedFor reports whether a result of reading back leaves nothing to do about a position.
+func isAccountedFor(err error) bool {
+	return err == nil || errors.Is(err, ErrRemoved) || errors.Is(err, ErrDenied)
+}
+
 // noteResults applies what a check has found to the topic as a whole.
 func (t *Topic) noteResults(results map[checkpoint.Position]error) {
 	var failure error
 	clear(t.unavailable)
+	if t.unavailableSince.IsZero() {
+		t.unavailableSince = time.Now()
+	}
+	mayHold := time.Since(t.unavailableSince) < maxUnavailable
+
 	for at, err := range results {
 		switch {
 		case err == nil:
+		case errors.Is(err, ErrRemoved):
+			t.doubts++ // the mark before it may have been removed too
 		case errors.Is(err, ErrLost):
 			t.hold()
 		case errors.Is(err, ErrReplaced):
@@ -157,7 +173,7 @@ func (t *Topic) noteResults(results map[checkpoint.Position]error) {
 			t.tracker.config.Wake()
 		case errors.Is(err, ErrDenied):
 			t.trustedUntil = time.Now().Add(deniedPause)
-		case t.tracker.config.IsOutage(err):
+		case mayHold && t.tracker.config.IsOutage(err):
 			if t.unavailable == nil {
 				t.unavailable = map[int32]error{}
 			}
@@ -167,6 +183,9 @@ func (t *Topic) noteResults(results map[checkpoint.Position]error) {
 		}
 	}
 
+	if failure == nil && len(t.unavailable) == 0 {
+		t.unavailableSince = time.Time{}
+	}
 	if t.failure == nil {
 		t.failingSince = time.Now()
 	}
@@ -174,7 +193,7 @@ func (t *Topic) noteResults(results map[checkpoint.Position]error) {
 }
 
 // updateMarks moves the confirmed marks to the era in which their check began, where later marks
-// can replace them. It drops the marks of a replaced topic.
+// can replace them. It drops those of a replaced topic, and of removed messages.
 func (t *Topic) updateMarks(
 	checked map[series]checkpoint.Position, results map[checkpoint.Position]error, era uint64,
 ) {
@@ -185,11 +204,11 @@ func (t *Topic) updateMarks(
 			last, wasChecked := checked[seriesOf(m.Mark)]
 			switch err := results[last]; {
 			case !wasChecked, m.IsAfter(last):
-			case err == nil, errors.Is(err, ErrDenied):
-				m.Era = era
-			case errors.Is(err, ErrReplaced):
+			case errors.Is(err, ErrReplaced), errors.Is(err, ErrRemoved) && m.Position == last:
 				s.isUnsaved = true
 				continue
+			case isAccountedFor(err):
+				m.Era = era
 			}
 			s.add(m)
 		}

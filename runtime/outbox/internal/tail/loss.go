@@ -34,10 +34,15 @@ type Loss struct {
 	row    row
 }
 
-// NeedsAttention reports whether a check has found the topic lost or replaced.
+// NeedsAttention reports whether a check has found the topic lost, or has dropped marks.
 func (t *Topic) NeedsAttention() bool {
 	t.tracker.mu.Lock()
 	defer t.tracker.mu.Unlock()
+	for _, s := range t.shards {
+		if s.isUnsaved {
+			return true
+		}
+	}
 	return t.state == lost || t.isReplaced
 }
 
@@ -114,9 +119,7 @@ func (t *Topic) readNewest(
 
 	for some := range slices.Chunk(unread, 32) {
 		for at, err := range t.readBack(ctx, some) {
-			isAnswer := err == nil || errors.Is(err, ErrLost) || errors.Is(err, ErrReplaced) ||
-				errors.Is(err, ErrDenied)
-			if !isAnswer {
+			if !isAccountedFor(err) && !errors.Is(err, ErrLost) && !errors.Is(err, ErrReplaced) {
 				return cmp.Or(ctx.Err(), err)
 			}
 			results[at] = err

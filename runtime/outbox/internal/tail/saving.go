@@ -93,22 +93,23 @@ func (r *Tracker) IsCrowded() bool {
 	return true
 }
 
-// TakeReplacement reports once that the topic was created again. It returns a row to save after the
-// alert, so that the next owner of the shards does not repeat the alert.
-func (t *Topic) TakeReplacement() (_ eventstore.Checkpoint, isReplaced bool) {
+// TakeDropped returns a row if checks have dropped marks, so that the next owner of the shards does
+// not read those. It also reports, once, that the topic was created again.
+func (t *Topic) TakeDropped() (rows []eventstore.Checkpoint, isReplaced bool) {
 	t.tracker.mu.Lock()
 	defer t.tracker.mu.Unlock()
-	if !t.isReplaced || t.state != open {
-		return eventstore.Checkpoint{}, false
-	}
-
-	t.isReplaced = false
 	r := newRow(t.Name, time.Time{})
 	for number, s := range t.shards {
-		if s.isUnsaved {
+		if s.isUnsaved && t.state == open { // after a loss, the entries are needed as they are
 			s.isUnsaved = false
 			r.entries[number] = t.entryOf(number, 0)
 		}
 	}
-	return r.encode(), true
+
+	if len(r.entries) > 0 {
+		rows = append(rows, r.encode())
+		t.tracker.rows++
+	}
+	isReplaced, t.isReplaced = t.isReplaced, false
+	return rows, isReplaced
 }

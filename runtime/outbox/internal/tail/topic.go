@@ -95,6 +95,7 @@ func (t *Topic) noteOutage() {
 	t.era = newEra()
 	t.doubts++
 	t.lossesInARow = 0
+	t.unavailableSince = time.Time{}
 }
 
 // noteConnection begins an era if the publisher has opened a connection.
@@ -149,14 +150,15 @@ func (s *shard) add(m mark) {
 		return
 	}
 
-	oldest, count := -1, 0
-	for n, other := range slices.Backward(s.marks) {
+	// The older marks stay, because they are from before whatever makes the checks fail.
+	newest, count := -1, 0
+	for n, other := range s.marks {
 		if other.Partition == m.Partition {
-			oldest, count = n, count+1
+			newest, count = n, count+1
 		}
 	}
 	if count >= maxEras {
-		s.marks = slices.Delete(s.marks, oldest, oldest+1)
+		s.marks = slices.Delete(s.marks, newest, newest+1)
 	}
 	s.marks = append(s.marks, m)
 }

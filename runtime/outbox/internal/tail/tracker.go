@@ -27,6 +27,7 @@ import (
 var (
 	ErrLost     = errors.New("outbox: the broker has lost the message")
 	ErrReplaced = errors.New("outbox: the topic was created again")
+	ErrRemoved  = errors.New("outbox: the message was deleted")
 	ErrDenied   = errors.New("outbox: the message may not be read back")
 )
 
