@@ -52,7 +52,7 @@ var brokerViews = map[string]brokerView{
 	}},
 	"redis": {"redis", "redis", []string{
 		"Set REDIS_URL (redis://user:password@host:6379). The scheme rediss adds TLS.",
-		"The server needs appendonly yes. Events wait in the outbox while a replica is down.",
+		"The server needs appendonly yes. Events wait in the outbox for a majority of the servers.",
 	}},
 	"sqs": {"sqs", "aws_sqs", []string{
 		"Set SNS_TOPIC_PREFIX (arn:aws:sns:REGION:ACCOUNT:).", queueUsage,

@@ -137,6 +137,7 @@ var imports = []struct {
 	{"internal/testutil/storesuite", []string{uuid, public, private, root + "/internal/testutil/"}},
 	{"internal/testutil/storetest", []string{public, store}},
 	{"internal/testutil/servicetest", []string{public, store, root + "/internal/testutil/"}},
+	{"internal/testutil/consumedtest", []string{private}},
 	{"internal/testutil/refdoc", []string{root + "/internal/testutil/members"}},
 	{"internal/testutil/storequeries", []string{root + "/gen/", store}},
 	{"internal/testutil/corpus", []string{"github.com/rogpeppe/go-internal/txtar"}}, // for tests

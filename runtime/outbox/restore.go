@@ -19,6 +19,8 @@ type restoration struct {
 	isPatient bool // it waits for outages to end
 }
 
+const replayCommand = "events replay --consumer NAME --newer AGE"
+
 // errLostAgain ends a resend, which then begins again.
 var errLostAgain = errors.New("the broker has lost further events")
 
@@ -34,7 +36,10 @@ func (t *tails) restore(ctx context.Context, topic *tail.Topic, isPatient bool) 
 
 	rows, isReplaced := topic.TakeDropped()
 	if isReplaced {
-		r.alert(ctx, env.RelayLoss{Cause: "the broker's stream or topic was created again"})
+		r.alert(ctx, env.RelayLoss{
+			Cause:  "the broker's stream or topic was created again",
+			Remedy: "republish the events that a consumer had not read with " + replayCommand,
+		})
 	}
 	if len(rows) > 0 {
 		_ = r.save(ctx, rows...) // after a failure, the next owner repeats the alert
@@ -64,7 +69,7 @@ func (r restoration) restoreLoss(ctx context.Context) error {
 	}
 
 	if !loss.IsEmpty() {
-		err = r.resendLoss(ctx, loss, stored.Retention)
+		err = r.resendLoss(ctx, loss, stored.Retention > 0)
 	}
 	if err == nil {
 		loss.End()
@@ -72,12 +77,10 @@ func (r restoration) restoreLoss(ctx context.Context) error {
 	return err
 }
 
-func (r restoration) resendLoss(
-	ctx context.Context, loss *tail.Loss, retention time.Duration,
-) error {
-	log := r.config.Logger.With("topic", r.topic.Name, "since", loss.Since.UTC())
+func (r restoration) resendLoss(ctx context.Context, loss *tail.Loss, isRetained bool) error {
 	resend := resend{restoration: r, loss: loss}
-	if retention > 0 {
+	if isRetained {
+		log := r.config.Logger.With("topic", r.topic.Name, "since", loss.Since.UTC())
 		log.WarnContext(ctx, "outbox: the broker has lost events that it had acknowledged; "+
 			"publishing them again")
 		if err := r.save(ctx, loss.Checkpoint(checkpoint.Lost)); err != nil {
@@ -86,24 +89,54 @@ func (r restoration) resendLoss(
 		if err := resend.run(ctx); err != nil {
 			return err
 		}
-		log.InfoContext(ctx, "outbox: the lost events were published again", "events", resend.sent)
+		log.InfoContext(ctx, "outbox: the topic continues after its retained events",
+			"events", resend.sent)
+
+		err := r.persist(ctx, func() (err error) {
+			isRetained, err = r.retainsSince(ctx, loss.Since)
+			return err
+		})
+		if err != nil {
+			return err
+		}
 	}
 
 	alert := env.RelayLoss{Since: loss.Since, Until: loss.Until.Add(time.Second)}
+	const enqueueAgain = "enqueue the missing events again from your own tables"
 	switch {
-	case retention == 0, time.Since(loss.Since) > retention:
+	case !isRetained:
 		alert.Cause = "the broker has lost events that are not retained"
+		alert.Remedy = enqueueAgain + ", and keep published events for longer with relay.retention"
 	case loss.Flags&checkpoint.Unretained != 0:
-		alert.Cause = "the broker has lost messages that were not retained, such as a replay's"
+		alert.Cause = "the broker has lost messages that were never retained"
+		alert.Remedy = "repeat that period's replays or, if the catalogue had no retention then, " +
+			enqueueAgain
 	case resend.skipped > 0:
 		alert.Cause = "the broker has lost events, of which some could not be published again"
+		alert.Remedy = "remove the cause that the relay has logged, and run " + replayCommand
 	case loss.IsHopeless:
 		alert.Cause = "the broker keeps losing the events that are published again"
+		alert.Remedy = "check that it stores them, and run " + replayCommand
 	}
 	if alert.Cause != "" {
 		r.alert(ctx, alert)
 	}
 	return r.save(ctx, loss.Checkpoint(0))
+}
+
+// maxSettleTime is the longest time between the start of a checkpoint and its first retained event.
+const maxSettleTime = time.Second
+
+// retainsSince reports whether the retained events reach back to the start of a checkpoint. The
+// retention and the command purge both delete the oldest events first.
+func (r restoration) retainsSince(ctx context.Context, since time.Time) (reaches bool, _ error) {
+	err := bounded(ctx, r.store, r.config.Lease, func(ctx context.Context) error {
+		oldest, err := r.store.FindEvents(ctx,
+			eventstore.FindEventsParams{State: eventstore.StatePublished, Limit: 1})
+		reaches = len(oldest.Events) > 0 && oldest.Events[0].At.Sub(since) < maxSettleTime
+		return err
+	})
+	return reaches, err
 }
 
 // alert logs a loss that remains, and passes it to the service.

@@ -78,7 +78,8 @@ func (s *Service) startTelemetry(ctx context.Context) (_ context.Context, flush 
 	e.Recheck, e.Durability = s.recheckBroker, &durability.Gate{OnChange: s.recheckBroker}
 	e.OnRelayLoss = func(l env.RelayLoss) {
 		s.reporter.AddLoss(survey.Loss{
-			Topic: l.Topic, Cause: l.Cause, At: time.Now(), Since: l.Since, Until: l.Until,
+			Topic: l.Topic, Cause: l.Cause, Remedy: l.Remedy,
+			At: time.Now(), Since: l.Since, Until: l.Until,
 		})
 	}
 	e.OnUnreachable = func(store string, err error) {

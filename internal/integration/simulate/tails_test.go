@@ -18,6 +18,7 @@ import (
 	personal "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
+	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/service"
@@ -342,6 +343,33 @@ func TestLostEventsOfAnySizeAndNumberAreResent(t *testing.T) {
 	})
 }
 
+func TestLostEventKeepsItsFormOnTheWire(t *testing.T) {
+	testTails(t, func(w *tailWorld) {
+		wired := personal.ThingHappenedV1{}.EventType()
+		wired.Wire = outbox.Wire{Type: "com.partner.thing"}
+		runOnce := func(types ...outbox.PayloadType) {
+			relay, err := outbox.NewRelay(simulate.Polled(w.store), w.broker,
+				outbox.Config{Types: types, Logger: w.logger()})
+			w.Must(err)
+			_, err = relay.RunOnce(w.Context())
+			w.Must(err)
+		}
+		w.post("a1")
+		_, err := w.db.Exec("UPDATE app_outbox SET policy = ?",
+			eventstore.Policy{Wire: eventstore.Wire(wired.Wire)}.String())
+		w.Must(err)
+		runOnce()
+
+		w.broker.losePower(0)
+		runOnce(outbox.PayloadType{EventType: wired})
+		w.Want("the form", w.broker.log[0].Wire, wired.Wire)
+
+		w.broker.losePower(0)
+		runOnce()
+		w.Want("messages of a relay that lacks the type", len(w.broker.log), 0)
+	})
+}
+
 func TestErasedEventIsNotResent(t *testing.T) {
 	testTails(t, func(w *tailWorld) {
 		stop := w.startRelay()
@@ -361,8 +389,11 @@ func TestErasedEventIsNotResent(t *testing.T) {
 
 func TestLossThatCannotBeRepairedRaisesTheAlertWithItsPeriod(t *testing.T) {
 	cases := map[string]func(w *tailWorld){
-		"that are not retained": func(w *tailWorld) { simulate.Pass(25 * time.Hour) },
-		"such as a replay's": func(w *tailWorld) {
+		"that are not retained": func(w *tailWorld) {
+			simulate.Pass(time.Minute)
+			w.Command(0, "purge --all-stores --published 1s"+write, withPersonal)
+		},
+		"that were never retained": func(w *tailWorld) {
 			w.Command(0, "events replay --all-stores --all --consumer witness"+write, w.onBroker)
 			_, err := w.newRelay(w.broker).RunOnce(w.Context())
 			w.Must(err)

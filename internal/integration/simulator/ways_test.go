@@ -155,6 +155,8 @@ func TestPlansHaveEveryWayOfTheAPI(t *testing.T) {
 		"outbox.Unreachable": "the real transports return it during the plans' outages",
 		"inbox.JoinSet":      "it marks no error; the handlers of plans with sets call it",
 		"inbox.DiscardHeld":  "it marks no error",
+
+		"outbox.ConfirmPositions": "it marks no error; Kafka's publisher calls it in every plan",
 	})
 
 	// Only pgx's store has every method, because database/sql has no batches.

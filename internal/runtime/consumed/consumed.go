@@ -28,8 +28,8 @@ const (
 // Position is how far a consumer has read one source, such as a partition. Its numbers are the
 // broker's sequences or offsets.
 type Position struct {
-	// Unhandled is the first message that may be unhandled. If the broker's first message is a later
-	// one, messages have expired unhandled.
+	// Unhandled is the first message that may be unhandled. If the broker's first message is a
+	// later one, messages have expired unhandled.
 	Unhandled int64
 	// LastRead is the last message that the subscriber knows of, and LastIdentity distinguishes it
 	// from a message that takes its number after a loss. Both are zero if the broker itself can say

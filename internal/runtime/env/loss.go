@@ -5,10 +5,11 @@ import (
 	"time"
 )
 
-// RelayLoss says that a broker no longer has events that it had acknowledged.
+// RelayLoss says that a broker no longer has events that it had acknowledged. Its texts are stored,
+// so they must quote no message.
 type RelayLoss struct {
-	Topic string
-	Cause string // is stored, so it must quote no message
+	Topic         string
+	Cause, Remedy string
 	// Since and Until enclose the events' times of publication. They are zero if that is unknown.
 	Since, Until time.Time
 }
@@ -16,10 +17,8 @@ type RelayLoss struct {
 // String describes the loss and its remedy.
 func (l RelayLoss) String() string {
 	if l.Since.IsZero() {
-		return l.Cause + ", so its consumers may have missed events; republish them for each " +
-			"consumer with events replay --consumer NAME --newer AGE"
+		return l.Cause + "; " + l.Remedy
 	}
-	return fmt.Sprintf("%s; they were published between %s and %s, so repeat that period's "+
-		"replays, or enqueue its events again from your own tables", l.Cause,
-		l.Since.UTC().Format(time.RFC3339), l.Until.UTC().Format(time.RFC3339))
+	return fmt.Sprintf("%s; they are among those published between %s and %s; %s", l.Cause,
+		l.Since.UTC().Format(time.RFC3339), l.Until.UTC().Format(time.RFC3339), l.Remedy)
 }

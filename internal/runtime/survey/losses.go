@@ -20,16 +20,18 @@ type Loss struct {
 	Topic    string    `json:"topic"`
 	Cause    string    `json:"cause"`
 	At       time.Time `json:"at"` // when it was last found
-	// Since and Until are those of env.RelayLoss.
-	Since time.Time `json:"since,omitzero"`
-	Until time.Time `json:"until,omitzero"`
+	// These are the fields of an env.RelayLoss.
+	Remedy string    `json:"remedy,omitzero"`
+	Since  time.Time `json:"since,omitzero"`
+	Until  time.Time `json:"until,omitzero"`
 }
 
 // String describes the loss and its remedy.
 func (l Loss) String() string {
 	if l.Consumer == "" {
-		loss := env.RelayLoss{Topic: l.Topic, Cause: l.Cause, Since: l.Since, Until: l.Until}
-		return fmt.Sprintf("topic %s: %s", l.Topic, loss)
+		loss := env.RelayLoss{Cause: l.Cause, Remedy: l.Remedy, Since: l.Since, Until: l.Until}
+		return fmt.Sprintf("topic %s: %s (found at %s)",
+			l.Topic, loss, l.At.UTC().Format(time.RFC3339))
 	}
 	return fmt.Sprintf("consumer %s: topic %s: %s (found at %s), so events may be lost; republish "+
 		"them with the producer's command events replay",

@@ -76,11 +76,9 @@ func (b *losingBroker) ReadBack(_ context.Context, _ string, at []outbox.BrokerP
 }
 
 // runOnce returns the messages that a new relay publishes.
-func (w *world) runOnce(b *losingBroker, types ...outbox.PayloadType) []outbox.Message {
+func (w *world) runOnce(b *losingBroker) []outbox.Message {
 	w.Helper()
-	c := config()
-	c.Types = types
-	relay, err := outbox.NewRelay(w.Store, b, c)
+	relay, err := outbox.NewRelay(w.Store, b, config())
 	w.must(err)
 	before := len(b.log)
 	_, err = relay.RunOnce(w.Context())
@@ -102,24 +100,4 @@ func testLostTail(w *world) {
 	w.equal("messages", len(again), 5)
 	w.equal("the events from the last settle that matches", again[:4], b.log[2:6])
 	w.equal("messages of the next relay", len(w.runOnce(b)), 0)
-}
-
-// wiredEvent is published under another system's name.
-type wiredEvent struct{ outboxtest.Event }
-
-func (e wiredEvent) EventType() outbox.EventType {
-	t := e.Event.EventType()
-	t.Name, t.Wire = "thing.wired", outbox.Wire{Type: "com.partner.thing"}
-	return t
-}
-
-func testLostTailKeepsItsForm(w *world) {
-	b := new(losingBroker)
-	w.enqueue(wiredEvent{outboxtest.Event{Entity: "a", N: 1}})
-	first := w.runOnce(b)
-
-	b.lostTo = 1
-	w.equal("with the event's type", w.runOnce(b, outbox.PayloadTypeOf[wiredEvent]()), first)
-	b.lostTo = 2
-	w.equal("messages without its type", len(w.runOnce(b)), 0)
 }

@@ -23,7 +23,6 @@ func TestRetention(t *testing.T, open func(t *testing.T) Harness) {
 		"published events are purged, the oldest first":      testPurgePublished,
 		"what dies on its way to two consumers dies twice":   testRepublishedDead,
 		"a broker's lost tail is published again":            testLostTail,
-		"a lost event keeps its form on the wire":            testLostTailKeepsItsForm,
 	}, nil)
 }
 

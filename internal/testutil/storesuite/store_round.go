@@ -78,6 +78,7 @@ func (w *world) settleKindNames() []string {
 	w.Helper()
 	members.Cover(w.T, members.Fields[eventstore.SettleParams](), settleKinds, map[string]string{
 		"Relay": "it is part of the fence", "Owned": "it is part of the fence",
+		"Checkpoints": "they change no event, and have no fence; testLostTail covers them",
 	})
 	return slices.Sorted(maps.Keys(settleKinds))
 }

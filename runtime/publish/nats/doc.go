@@ -49,8 +49,8 @@
 //   - The position includes the time of the stream's last message. A later message with that
 //     sequence or an earlier one shows that the server has lost messages, as in a power failure.
 //     This relies on the server's clock not going back.
-//   - After such a loss, the partition restarts. If the durable is still ahead, the new reader takes
-//     the messages between from the stream by sequence, before any that the durable delivers.
+//   - After such a loss, the partition restarts. If the durable is still ahead, the new reader
+//     takes the messages between from the stream by sequence, before any that the durable delivers.
 //
 // # How partitions move
 //

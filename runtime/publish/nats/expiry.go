@@ -51,7 +51,7 @@ func (r *reader) reportExpiredAtStart(
 	unhandled = max(durable.Delivered.Stream, r.floor) + 1
 	var isLoss bool
 	if previous == nil {
-		// A gap in a shared stream says nothing, because the durable does not count skipped messages.
+		// A gap in a shared stream says nothing, because the durable counts no skipped message.
 		hasOutlivedMessages := config.MaxAge > 0 && time.Since(durable.Created) > config.MaxAge
 		isNew := durable.Delivered.Consumer == 0 && !hasOutlivedMessages
 		isLoss = r.getsEveryMessage(config) && !isNew

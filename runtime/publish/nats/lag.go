@@ -12,7 +12,7 @@ func (s *OrderedSubscriber) Lag(ctx context.Context) (lag int64, err error) {
 	for _, partition := range s.partitions {
 		n, err := partition.Lag(ctx)
 		if err != nil {
-			return 0, markCredentials(s.conn, err)
+			return 0, markCredentials(s.conn, explainBuffer(err))
 		}
 		lag = max(lag, n) // every partition reads all messages
 	}

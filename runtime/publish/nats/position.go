@@ -44,8 +44,8 @@ type position struct {
 	passed         uint64          // the consumer's messages up to this one have all been received
 	unacknowledged map[uint64]bool // those that this reader has received
 	newest         mark            // of the stream
-	// replaced is saved instead of newest until the messages up to its sequence have been read again
-	// and handled, so that the next reader continues that work.
+	// replaced is saved instead of newest until the messages up to its sequence have been read
+	// again and handled, so that the next reader continues that work.
 	replaced mark
 }
 

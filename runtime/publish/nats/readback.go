@@ -200,8 +200,8 @@ type streamState jetstream.StreamInfo
 
 func (s streamState) createdAt() string { return s.Created.UTC().Format(time.RFC3339Nano) }
 
-// replaces reports whether the stream is a later one than a position's. Some servers change the time
-// of a stream's creation when they restart, but its first message is then older than that time.
+// replaces reports whether the stream is a later one than a position's. Some servers change the
+// time of a stream's creation when they restart, but its first message is then older.
 func (s streamState) replaces(from origin) bool {
 	before, err := time.Parse(time.RFC3339Nano, from.created)
 	hasOlderMessage := s.State.Msgs > 0 && s.State.FirstTime.Before(s.Created)

@@ -42,8 +42,8 @@ type session struct {
 
 	held     atomic.Int64 // entries whose acknowledgement the server has not confirmed
 	hasMoved atomic.Bool  // entries have been acknowledged since save.lua last ran
-	// isRewound is set once the server has lost entries that the session received. Other entries can
-	// get their ids if the server's clock has gone back, so nothing more is acknowledged.
+	// isRewound is set once the server has lost entries that the session received. Other entries
+	// can get their ids if the server's clock has gone back, so nothing more is acknowledged.
 	isRewound atomic.Bool
 
 	mu       sync.Mutex

@@ -40,8 +40,10 @@ var requiredGrants = []struct {
 	grants []grant
 }{
 	{"Relay", []grant{
-		{allPrivileges, "outbox outbox_delayed outbox_relay outbox_shard outbox_dead", ""},
-		{allPrivileges, "outbox_position", ""},
+		{
+			allPrivileges,
+			"outbox outbox_delayed outbox_relay outbox_shard outbox_position outbox_dead", "",
+		},
 		{"SELECT", "outbox_seq", ""},
 		{"SELECT, INSERT", "outbox_sent", ""},
 		{"EXECUTE", "outbox_maintain", ""},
