@@ -31,6 +31,7 @@ func mergeEnv(ctx, fallback context.Context) context.Context {
 	e.IgnoresAdvice = e.IgnoresAdvice || other.IgnoresAdvice
 	e.LockTimeout = cmp.Or(e.LockTimeout, other.LockTimeout)
 	e.Durability = cmp.Or(e.Durability, other.Durability)
+	e.Positions = cmp.Or(e.Positions, other.Positions)
 	if e.Recheck == nil {
 		e.Recheck = other.Recheck
 	}
@@ -42,6 +43,9 @@ func mergeEnv(ctx, fallback context.Context) context.Context {
 	}
 	if e.OnLoss == nil {
 		e.OnLoss = other.OnLoss
+	}
+	if e.OnRelayLoss == nil {
+		e.OnRelayLoss = other.OnRelayLoss
 	}
 	if e.OnUnreachable == nil {
 		e.OnUnreachable = other.OnUnreachable

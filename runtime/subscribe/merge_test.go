@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/runtime/consumed"
 	"github.com/outboxgen/outboxgen/internal/runtime/durability"
 	"github.com/outboxgen/outboxgen/internal/runtime/env"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
@@ -20,6 +21,7 @@ func TestMergeKeepsEveryFieldOfTheEnv(t *testing.T) {
 		OnUnreachable: func(string, error) {}, LockTimeout: 1,
 		Isolation: make(chan struct{}), KeepSlowSets: true,
 		Durability: new(durability.Gate), Recheck: func() {}, OnLoss: func(string, string) {},
+		Positions: new(consumed.Keeper), OnRelayLoss: func(env.RelayLoss) {},
 		OnDueTime: func(time.Time) {}, DefaultTick: func(string) time.Time { return time.Time{} },
 	})
 	empty := env.With(t.Context(), env.Env{})
