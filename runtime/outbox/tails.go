@@ -232,7 +232,9 @@ func (r *Relay) CheckBroker(ctx context.Context) error {
 	if !ok {
 		return nil
 	}
-	stored, err := r.store.ListCheckpoints(ctx, eventstore.ListCheckpointsParams{})
+	limited, cancel := context.WithTimeout(ctx, r.config.Lease)
+	defer cancel()
+	stored, err := r.store.ListCheckpoints(limited, eventstore.ListCheckpointsParams{})
 	if handlertx.IsDenied(err) {
 		return nil // a running relay warns of it
 	} else if err != nil {

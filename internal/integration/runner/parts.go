@@ -29,7 +29,7 @@ const (
 	// onOwnBrokers start further clusters or emulators, or pass a long backlog through a broker.
 	onOwnBrokers = "^TestServers(SubscriberWithBrokerAssignments|UnusualBrokerSettings|" +
 		"KilledLeader|SecuredKafka|OrderedReplicasSurvive|GoogleEmulator|ConsumersPass)|" +
-		"^TestKafkaPassesALongBacklog"
+		"^TestServersApacheKafkas|^TestKafkaPassesALongBacklog"
 )
 
 var (

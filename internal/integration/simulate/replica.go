@@ -11,13 +11,11 @@ import (
 	"sync/atomic"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
-	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
@@ -37,8 +35,8 @@ func (w *World) config(changes []Change) (c service.Config, closeStore func()) {
 	closeStore = func() {}
 	if w.single != nil {
 		s := w.connect(w.single.Location)
-		c.Store, c.Handlers, closeStore = polled{storetest.Of(s.Store)}, w.bind(s.Store, ""),
-			s.close
+		c.Store = storetest.Polled{Store: storetest.Of(s.Store)} // several stores never watch
+		c.Handlers, closeStore = w.bind(s.Store, ""), s.close
 	} else {
 		c.Handlers = w.bind(new(events.Store), "")
 		c.Stores = &stores.Config{
@@ -62,19 +60,6 @@ func (w *World) open(_ context.Context, d *stores.Database) (stores.Opened, erro
 		Store: store, Handlers: w.bind(store, d.Name),
 		Migrate: func(ctx context.Context) error { return migrate(ctx, db) },
 	}, nil
-}
-
-// polled is a store that does not watch its file for commits. Watching takes a query every 2 ms,
-// which would be most of a simulation's CPU time. A service with several stores never watches.
-type polled struct{ *storetest.Store }
-
-// Polled returns a store for a relay of the test's own, which does not watch its file either.
-func Polled(store storage.Store) storage.Store { return polled{storetest.Of(store)} }
-
-func (s polled) Parts() storage.Parts { return s.ReplacedBy(s) }
-
-func (polled) Listen(context.Context, eventstore.ListenParams) (eventstore.ListenResult, error) {
-	return eventstore.ListenResult{}, eventstore.ErrUnsupported
 }
 
 // Replica is a running process of the service, with its own connections.

@@ -20,6 +20,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/internal/runtime/store/eventstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
@@ -50,8 +51,12 @@ func (w *tailWorld) onBroker(c *service.Config) {
 
 func (w *tailWorld) logger() *slog.Logger { return slog.New(slog.NewTextHandler(w.Output(), nil)) }
 
+func (w *tailWorld) polled() storetest.Polled {
+	return storetest.Polled{Store: storetest.Of(w.store)}
+}
+
 func (w *tailWorld) newRelay(publisher outbox.Publisher) *outbox.Relay {
-	relay, err := outbox.NewRelay(simulate.Polled(w.store), publisher,
+	relay, err := outbox.NewRelay(w.polled(), publisher,
 		outbox.Config{Logger: w.logger()})
 	w.Must(err)
 	return relay
@@ -314,7 +319,7 @@ func TestOldPositionsAreMergedAndStillBoundAResend(t *testing.T) {
 func TestLostEventsOfAnySizeAndNumberAreResent(t *testing.T) {
 	testTails(t, func(w *tailWorld) {
 		config := outbox.Config{MaxInFlightBytes: 1 << 20, Logger: w.logger()}
-		relay, err := outbox.NewRelay(simulate.Polled(w.store), w.broker, config)
+		relay, err := outbox.NewRelay(w.polled(), w.broker, config)
 		w.Must(err)
 		w.Must(w.store.Transact(w.Context(), func(tx *sql.Tx) (err error) {
 			for n := 0; n < 600 && err == nil; n++ {
@@ -348,7 +353,7 @@ func TestLostEventKeepsItsFormOnTheWire(t *testing.T) {
 		wired := personal.ThingHappenedV1{}.EventType()
 		wired.Wire = outbox.Wire{Type: "com.partner.thing"}
 		runOnce := func(types ...outbox.PayloadType) {
-			relay, err := outbox.NewRelay(simulate.Polled(w.store), w.broker,
+			relay, err := outbox.NewRelay(w.polled(), w.broker,
 				outbox.Config{Types: types, Logger: w.logger()})
 			w.Must(err)
 			_, err = relay.RunOnce(w.Context())

@@ -5,20 +5,23 @@ package tails_test
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/apachekafka"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
-func kafkaAt(cluster *apachekafka.Cluster) func() transport.Transport {
+func kafkaAt(cluster interface{ Addresses() []string }) func() transport.Transport {
 	return func() transport.Transport {
 		return outboxkafka.NewTransport([]kgo.Opt{kgo.SeedBrokers(cluster.Addresses()...)},
 			outboxkafka.TransportConfig{Partitions: 3})
@@ -26,6 +29,18 @@ func kafkaAt(cluster *apachekafka.Cluster) func() transport.Transport {
 }
 
 func TestServersLostTailOfKafkaIsPublishedAgain(t *testing.T) {
+	t.Parallel()
+	files := filepath.Join(t.TempDir(), "files")
+	s, err := kafkaenv.Start(
+		kafkaenv.Config{DataDir: files, Options: []kfake.Opt{kfake.NumBrokers(1)}})
+	check(t, err)
+	t.Cleanup(func() { check(t, s.Close()) })
+	transporttest.TestLostTail(t, transporttest.Broker{
+		Open: kafkaAt(s), Files: files, Stop: s.Stop, Start: func() { check(t, s.Restart()) },
+	})
+}
+
+func TestServersApacheKafkasLostTailIsPublishedAgain(t *testing.T) {
 	t.Parallel()
 	cluster := apachekafka.New(t, 1)
 	transporttest.TestLostTail(t, transporttest.Broker{
@@ -50,7 +65,7 @@ func deleteRecords(t *testing.T, admin *kadm.Client, kept int64) {
 	})
 }
 
-func TestServersUpkeepOfKafkaIsNoLossButANewTopicIsReported(t *testing.T) {
+func TestServersApacheKafkasUpkeepIsNoLossButANewTopicIsReported(t *testing.T) {
 	t.Parallel()
 	cluster := apachekafka.New(t, 1)
 	t.Run("upkeep", func(t *testing.T) {

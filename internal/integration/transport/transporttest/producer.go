@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	_ "modernc.org/sqlite" // the driver "sqlite"
 
@@ -20,6 +21,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/runtime/metric"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storetest"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/service"
@@ -74,12 +76,13 @@ func (p *Producer) Must(err error) {
 func (p *Producer) Config(roles ...string) service.Config {
 	store := events.NewStore(p.DB)
 	config := service.Config{
-		Store: store, Transport: p.Open(), Roles: roles, Metrics: p,
+		Store:     storetest.Polled{Store: storetest.Of(store)},
+		Transport: p.Open(), Roles: roles, Metrics: p,
 		Handlers: events.Handlers{Witness: witness{}, Elsewhere: []string{"Default", "API"}}.
 			Bind(store),
 		Logger: slog.New(slog.NewTextHandler(io.MultiWriter(p, p.Output()), nil)),
 	}
-	config.Relay.Lease = eventually.Patience
+	config.Relay.Lease, config.Relay.PollInterval = eventually.Patience, 100*time.Millisecond
 	return config
 }
 

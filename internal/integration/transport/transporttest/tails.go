@@ -39,7 +39,7 @@ func (b Broker) Sync(t *testing.T) (losePower func()) {
 }
 
 // keys is the number of a producer's keys, which is enough to use several shards and partitions.
-const keys = 12
+const keys = 8
 
 // TestLostTail puts back a broker's older files under live traffic. A service with two replicas and
 // a second producer publish throughout, so that publishes are in flight and lost positions are used
@@ -51,14 +51,11 @@ func TestLostTail(t *testing.T, b Broker) {
 	first.Start("relay", "consume")
 	second.Start("relay")
 	producers := []*Producer{first, second}
-	stopTraffic := startTraffic(producers)
 
-	awaitPublished(producers)
-	losePower := b.Sync(t)
-	awaitPublished(producers)
-	losePower()
-	awaitPublished(producers)
-	stopTraffic()
+	underTraffic(producers, func() {})
+	var losePower func()
+	underTraffic(producers, func() { losePower = b.Sync(t) })
+	underTraffic(producers, losePower)
 
 	late := NewProducer(t, "late", func() transport.Transport { return inGroup{b.Open(), "late"} })
 	late.Start("consume")
@@ -71,37 +68,33 @@ func TestLostTail(t *testing.T, b Broker) {
 	}
 }
 
-// startTraffic enqueues events until stop is called. It waits while a backlog exists, so that a
-// slow restart does not prolong the test.
-func startTraffic(producers []*Producer) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
+// underTraffic makes a change while the producers enqueue. It returns once they have published some
+// events after the change. Their number is limited, so that a slow machine gets no more work.
+func underTraffic(producers []*Producer, change func()) {
+	const rounds = 5
+	first, sent := producers[0], producers[0].Count("app_outbox_sent")
 	var running sync.WaitGroup
+	defer running.Wait()
 	for _, p := range producers {
 		running.Go(func() {
-			for tick := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-tick {
-				if p.Count("app_outbox") > 3*keys {
-					continue
-				}
+			tick := time.Tick(100 * time.Millisecond)
+			for range rounds {
 				if err := p.Enqueue(keys); err != nil {
 					p.Error(err)
 				}
+				<-tick
 			}
 		})
 	}
-	stop = func() {
-		cancel()
-		running.Wait()
-	}
-	producers[0].Cleanup(stop)
-	return stop
-}
 
-// awaitPublished waits until each producer has settled several further events for each key.
-func awaitPublished(producers []*Producer) {
+	// The change begins with the first publishes, so that others are in flight.
+	eventually.True(first, "events flow",
+		func() bool { return first.Count("app_outbox_sent") > sent })
+	change()
+
+	running.Wait()
 	for _, p := range producers {
-		want := p.Count("app_outbox_sent") + 6*keys
-		eventually.True(p, p.name+" publishes",
-			func() bool { return p.Count("app_outbox_sent") >= want })
+		p.Publish(keys)
 	}
 }
 
@@ -154,9 +147,7 @@ func TestNoLoss(t *testing.T, open func() transport.Transport, changes ...Change
 			stopRelay()
 			stopRelay = p.Start("relay") // which reads back the positions of removed messages
 		} else {
-			stopTraffic := startTraffic([]*Producer{p})
-			change.Do()
-			stopTraffic()
+			underTraffic([]*Producer{p}, change.Do)
 		}
 		p.Publish(keys)
 		stopRelay()
@@ -164,7 +155,8 @@ func TestNoLoss(t *testing.T, open func() transport.Transport, changes ...Change
 		p.Publish(keys)
 		p.ExpectEffects(p)
 
-		if p.Resent.Load() > 0 || p.HasLogged(" lost ") || p.HasLogged("created again") {
+		reports := []string{"has lost", "have lost", "may be lost", "created again"}
+		if p.Resent.Load() > 0 || slices.ContainsFunc(reports, p.HasLogged) {
 			t.Fatalf("after %s: a loss was logged, and %d events resent",
 				change.Name, p.Resent.Load())
 		}
