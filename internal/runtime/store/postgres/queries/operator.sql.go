@@ -281,9 +281,10 @@ SELECT DISTINCT 'row-level security on ' || t.name || ' can hide or refuse rows 
        || ': give the role a policy with USING (true) WITH CHECK (true), and no restrictive policy'
 FROM (VALUES ('"zqschema"."zqprefix_outbox"', 'rawd'), ('"zqschema"."zqprefix_outbox_delayed"', 'rawd'), ('"zqschema"."zqprefix_outbox_dead"', 'rawd'),
              ('"zqschema"."zqprefix_outbox_relay"', 'rawd'), ('"zqschema"."zqprefix_outbox_shard"', 'raw'), ('"zqschema"."zqprefix_outbox_action"', 'rawd'),
-             ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'), ('"zqschema"."zqkeys_idempotency_key"', 'rawd'), ('"zqschema"."zqprefix_outbox_sent"', 'rad'),
+             ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'), ('"zqschema"."zqprefix_outbox_position"', 'rawd'), ('"zqschema"."zqkeys_idempotency_key"', 'rawd'), ('"zqschema"."zqprefix_outbox_sent"', 'rad'),
              ('"zqschema"."zqinbox_inbox"', 'rad'), ('"zqschema"."zqinbox_inbox_attempt"', 'rawd'), ('"zqschema"."zqinbox_inbox_dead"', 'rawd'),
-             ('"zqschema"."zqinbox_inbox_hold"', 'rawd'), ('"zqschema"."zqinbox_inbox_backoff"', 'rawd'), ('"zqschema"."zqinbox_inbox_horizon"', 'raw')) AS t(name, commands)
+             ('"zqschema"."zqinbox_inbox_hold"', 'rawd'), ('"zqschema"."zqinbox_inbox_backoff"', 'rawd'), ('"zqschema"."zqinbox_inbox_horizon"', 'raw'),
+             ('"zqschema"."zqinbox_inbox_position"', 'raw')) AS t(name, commands)
 JOIN (VALUES ('r', 'SELECT'), ('a', 'INSERT'), ('w', 'UPDATE'), ('d', 'DELETE')) AS c(command, privilege) ON strpos(t.commands, c.command) > 0
 WHERE row_security_active(t.name) AND has_table_privilege(t.name, c.privilege) AND (
     SELECT bool_or(p.polpermissive AND x.open) AND bool_and(p.polpermissive OR x.open)
@@ -363,9 +364,10 @@ SELECT DISTINCT 'row-level security on ' || t.name || ' can hide or refuse rows 
        || ': give the role a policy with USING (true) WITH CHECK (true), and no restrictive policy'
 FROM (VALUES ('"zqschema"."zqprefix_outbox"', 'rawd'), ('"zqschema"."zqprefix_outbox_delayed"', 'rawd'), ('"zqschema"."zqprefix_outbox_dead"', 'rawd'),
              ('"zqschema"."zqprefix_outbox_relay"', 'rawd'), ('"zqschema"."zqprefix_outbox_shard"', 'raw'), ('"zqschema"."zqprefix_outbox_action"', 'rawd'),
-             ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'), ('"zqschema"."zqprefix_outbox_sent"', 'rad'),
+             ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'), ('"zqschema"."zqprefix_outbox_position"', 'rawd'), ('"zqschema"."zqprefix_outbox_sent"', 'rad'),
              ('"zqschema"."zqinbox_inbox"', 'rad'), ('"zqschema"."zqinbox_inbox_attempt"', 'rawd'), ('"zqschema"."zqinbox_inbox_dead"', 'rawd'),
-             ('"zqschema"."zqinbox_inbox_hold"', 'rawd'), ('"zqschema"."zqinbox_inbox_backoff"', 'rawd'), ('"zqschema"."zqinbox_inbox_horizon"', 'raw')) AS t(name, commands)
+             ('"zqschema"."zqinbox_inbox_hold"', 'rawd'), ('"zqschema"."zqinbox_inbox_backoff"', 'rawd'), ('"zqschema"."zqinbox_inbox_horizon"', 'raw'),
+             ('"zqschema"."zqinbox_inbox_position"', 'raw')) AS t(name, commands)
 JOIN (VALUES ('r', 'SELECT'), ('a', 'INSERT'), ('w', 'UPDATE'), ('d', 'DELETE')) AS c(command, privilege) ON strpos(t.commands, c.command) > 0
 WHERE row_security_active(t.name) AND has_table_privilege(t.name, c.privilege) AND (
     SELECT bool_or(p.polpermissive AND x.open) AND bool_and(p.polpermissive OR x.open)
@@ -443,7 +445,7 @@ SELECT DISTINCT 'row-level security on ' || t.name || ' can hide or refuse rows 
        || ': give the role a policy with USING (true) WITH CHECK (true), and no restrictive policy'
 FROM (VALUES ('"zqschema"."zqprefix_outbox"', 'rawd'), ('"zqschema"."zqprefix_outbox_delayed"', 'rawd'), ('"zqschema"."zqprefix_outbox_dead"', 'rawd'),
              ('"zqschema"."zqprefix_outbox_relay"', 'rawd'), ('"zqschema"."zqprefix_outbox_shard"', 'raw'), ('"zqschema"."zqprefix_outbox_action"', 'rawd'),
-             ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'), ('"zqschema"."zqkeys_idempotency_key"', 'rawd'), ('"zqschema"."zqprefix_outbox_sent"', 'rad')) AS t(name, commands)
+             ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'), ('"zqschema"."zqprefix_outbox_position"', 'rawd'), ('"zqschema"."zqkeys_idempotency_key"', 'rawd'), ('"zqschema"."zqprefix_outbox_sent"', 'rad')) AS t(name, commands)
 JOIN (VALUES ('r', 'SELECT'), ('a', 'INSERT'), ('w', 'UPDATE'), ('d', 'DELETE')) AS c(command, privilege) ON strpos(t.commands, c.command) > 0
 WHERE row_security_active(t.name) AND has_table_privilege(t.name, c.privilege) AND (
     SELECT bool_or(p.polpermissive AND x.open) AND bool_and(p.polpermissive OR x.open)
@@ -519,7 +521,7 @@ SELECT DISTINCT 'row-level security on ' || t.name || ' can hide or refuse rows 
        || ': give the role a policy with USING (true) WITH CHECK (true), and no restrictive policy'
 FROM (VALUES ('"zqschema"."zqprefix_outbox"', 'rawd'), ('"zqschema"."zqprefix_outbox_delayed"', 'rawd'), ('"zqschema"."zqprefix_outbox_dead"', 'rawd'),
              ('"zqschema"."zqprefix_outbox_relay"', 'rawd'), ('"zqschema"."zqprefix_outbox_shard"', 'raw'), ('"zqschema"."zqprefix_outbox_action"', 'rawd'),
-             ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'), ('"zqschema"."zqprefix_outbox_sent"', 'rad')) AS t(name, commands)
+             ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'), ('"zqschema"."zqprefix_outbox_position"', 'rawd'), ('"zqschema"."zqprefix_outbox_sent"', 'rad')) AS t(name, commands)
 JOIN (VALUES ('r', 'SELECT'), ('a', 'INSERT'), ('w', 'UPDATE'), ('d', 'DELETE')) AS c(command, privilege) ON strpos(t.commands, c.command) > 0
 WHERE row_security_active(t.name) AND has_table_privilege(t.name, c.privilege) AND (
     SELECT bool_or(p.polpermissive AND x.open) AND bool_and(p.polpermissive OR x.open)
@@ -595,7 +597,7 @@ SELECT DISTINCT 'row-level security on ' || t.name || ' can hide or refuse rows 
        || ': give the role a policy with USING (true) WITH CHECK (true), and no restrictive policy'
 FROM (VALUES ('"zqschema"."zqprefix_outbox"', 'rawd'), ('"zqschema"."zqprefix_outbox_delayed"', 'rawd'), ('"zqschema"."zqprefix_outbox_dead"', 'rawd'),
              ('"zqschema"."zqprefix_outbox_relay"', 'rawd'), ('"zqschema"."zqprefix_outbox_shard"', 'raw'), ('"zqschema"."zqprefix_outbox_action"', 'rawd'),
-             ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'), ('"zqschema"."zqkeys_idempotency_key"', 'rawd')) AS t(name, commands)
+             ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'), ('"zqschema"."zqprefix_outbox_position"', 'rawd'), ('"zqschema"."zqkeys_idempotency_key"', 'rawd')) AS t(name, commands)
 JOIN (VALUES ('r', 'SELECT'), ('a', 'INSERT'), ('w', 'UPDATE'), ('d', 'DELETE')) AS c(command, privilege) ON strpos(t.commands, c.command) > 0
 WHERE row_security_active(t.name) AND has_table_privilege(t.name, c.privilege) AND (
     SELECT bool_or(p.polpermissive AND x.open) AND bool_and(p.polpermissive OR x.open)
@@ -648,7 +650,7 @@ SELECT DISTINCT 'row-level security on ' || t.name || ' can hide or refuse rows 
        || ': give the role a policy with USING (true) WITH CHECK (true), and no restrictive policy'
 FROM (VALUES ('"zqschema"."zqprefix_outbox"', 'rawd'), ('"zqschema"."zqprefix_outbox_delayed"', 'rawd'), ('"zqschema"."zqprefix_outbox_dead"', 'rawd'),
              ('"zqschema"."zqprefix_outbox_relay"', 'rawd'), ('"zqschema"."zqprefix_outbox_shard"', 'raw'), ('"zqschema"."zqprefix_outbox_action"', 'rawd'),
-             ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r')) AS t(name, commands)
+             ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'), ('"zqschema"."zqprefix_outbox_position"', 'rawd')) AS t(name, commands)
 JOIN (VALUES ('r', 'SELECT'), ('a', 'INSERT'), ('w', 'UPDATE'), ('d', 'DELETE')) AS c(command, privilege) ON strpos(t.commands, c.command) > 0
 WHERE row_security_active(t.name) AND has_table_privilege(t.name, c.privilege) AND (
     SELECT bool_or(p.polpermissive AND x.open) AND bool_and(p.polpermissive OR x.open)
@@ -703,9 +705,10 @@ SELECT DISTINCT 'row-level security on ' || t.name || ' can hide or refuse rows 
        || ': give the role a policy with USING (true) WITH CHECK (true), and no restrictive policy'
 FROM (VALUES ('"zqschema"."zqprefix_outbox"', 'rawd'), ('"zqschema"."zqprefix_outbox_delayed"', 'rawd'), ('"zqschema"."zqprefix_outbox_dead"', 'rawd'),
              ('"zqschema"."zqprefix_outbox_relay"', 'rawd'), ('"zqschema"."zqprefix_outbox_shard"', 'raw'), ('"zqschema"."zqprefix_outbox_action"', 'rawd'),
-             ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'), ('"zqschema"."zqkeys_idempotency_key"', 'rawd'),
+             ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'), ('"zqschema"."zqprefix_outbox_position"', 'rawd'), ('"zqschema"."zqkeys_idempotency_key"', 'rawd'),
              ('"zqschema"."zqinbox_inbox"', 'rad'), ('"zqschema"."zqinbox_inbox_attempt"', 'rawd'), ('"zqschema"."zqinbox_inbox_dead"', 'rawd'),
-             ('"zqschema"."zqinbox_inbox_hold"', 'rawd'), ('"zqschema"."zqinbox_inbox_backoff"', 'rawd'), ('"zqschema"."zqinbox_inbox_horizon"', 'raw')) AS t(name, commands)
+             ('"zqschema"."zqinbox_inbox_hold"', 'rawd'), ('"zqschema"."zqinbox_inbox_backoff"', 'rawd'), ('"zqschema"."zqinbox_inbox_horizon"', 'raw'),
+             ('"zqschema"."zqinbox_inbox_position"', 'raw')) AS t(name, commands)
 JOIN (VALUES ('r', 'SELECT'), ('a', 'INSERT'), ('w', 'UPDATE'), ('d', 'DELETE')) AS c(command, privilege) ON strpos(t.commands, c.command) > 0
 WHERE row_security_active(t.name) AND has_table_privilege(t.name, c.privilege) AND (
     SELECT bool_or(p.polpermissive AND x.open) AND bool_and(p.polpermissive OR x.open)
@@ -762,9 +765,10 @@ SELECT DISTINCT 'row-level security on ' || t.name || ' can hide or refuse rows 
        || ': give the role a policy with USING (true) WITH CHECK (true), and no restrictive policy'
 FROM (VALUES ('"zqschema"."zqprefix_outbox"', 'rawd'), ('"zqschema"."zqprefix_outbox_delayed"', 'rawd'), ('"zqschema"."zqprefix_outbox_dead"', 'rawd'),
              ('"zqschema"."zqprefix_outbox_relay"', 'rawd'), ('"zqschema"."zqprefix_outbox_shard"', 'raw'), ('"zqschema"."zqprefix_outbox_action"', 'rawd'),
-             ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'),
+             ('"zqschema"."zqprefix_outbox_meta"', 'r'), ('"zqschema"."zqprefix_outbox_schema"', 'r'), ('"zqschema"."zqprefix_outbox_position"', 'rawd'),
              ('"zqschema"."zqinbox_inbox"', 'rad'), ('"zqschema"."zqinbox_inbox_attempt"', 'rawd'), ('"zqschema"."zqinbox_inbox_dead"', 'rawd'),
-             ('"zqschema"."zqinbox_inbox_hold"', 'rawd'), ('"zqschema"."zqinbox_inbox_backoff"', 'rawd'), ('"zqschema"."zqinbox_inbox_horizon"', 'raw')) AS t(name, commands)
+             ('"zqschema"."zqinbox_inbox_hold"', 'rawd'), ('"zqschema"."zqinbox_inbox_backoff"', 'rawd'), ('"zqschema"."zqinbox_inbox_horizon"', 'raw'),
+             ('"zqschema"."zqinbox_inbox_position"', 'raw')) AS t(name, commands)
 JOIN (VALUES ('r', 'SELECT'), ('a', 'INSERT'), ('w', 'UPDATE'), ('d', 'DELETE')) AS c(command, privilege) ON strpos(t.commands, c.command) > 0
 WHERE row_security_active(t.name) AND has_table_privilege(t.name, c.privilege) AND (
     SELECT bool_or(p.polpermissive AND x.open) AND bool_and(p.polpermissive OR x.open)
