@@ -103,7 +103,7 @@ var subjects = []part{
 			{
 				packages: integration("transport/kafka transport/nats transport/pubsub",
 					"transport/tails"),
-				run:      onOwnBrokers, race: atFullSize,
+				run: onOwnBrokers, race: atFullSize,
 			},
 			{packages: severalStores, run: onOwnBrokers},
 			{

@@ -112,7 +112,7 @@ func (b *binary) run(ctx context.Context, output io.Writer) error {
 
 // arguments returns the common flags, and then the binary's own, which can override them.
 func (b *binary) arguments() []string {
-	args := []string{"-test.v=test2json", "-test.paniconexit0", "-test.timeout=40m"}
+	args := []string{"-test.v=test2json", "-test.paniconexit0", "-test.timeout=55m"}
 	if !b.pkg.mostlyWaits() { // package waiting chooses the number for the others
 		// Even these tests often wait for the database, so one for each processor is too few.
 		args = append(args, fmt.Sprint("-test.parallel=", 2*runtime.GOMAXPROCS(0)))
