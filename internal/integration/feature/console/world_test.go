@@ -156,8 +156,11 @@ func (w *world) drain(broker sample.Broker) {
 }
 
 func (w *world) relay(broker sample.Broker, until func() bool) {
-	relay, err := outbox.NewRelay(w.Store, broker,
-		outbox.Config{Logger: slog.New(slog.DiscardHandler)})
+	// The brokers call handlers, whose errors would differ if a busy machine made them time out.
+	relay, err := outbox.NewRelay(w.Store, broker, outbox.Config{
+		Logger:         slog.New(slog.DiscardHandler),
+		PublishTimeout: eventually.Patience, Lease: 2 * eventually.Patience,
+	})
 	w.must(err)
 	defer servicetest.Go(w, relay.Run)()
 	eventually.True(w, "the relay's work", until)
